@@ -72,6 +72,8 @@ impl Principal {
         permissions: Permissions,
         policy: &Policy,
     ) -> Result<Self> {
+        // A restricted policy rules out the permissions that cannot be restricted. A list of tenants rules
+        // out the permissions that concern the whole server.
         let is_possible = |permission: Permission| {
             (policy.is_unrestricted() || permission.can_be_restricted())
                 && (tenants.is_empty() || !permission.is_of_server())
@@ -162,7 +164,8 @@ impl Principal {
         Permission::ALL.into_iter().filter(is_given).collect()
     }
 
-    /// The data and folders of `tenant` to which `permission` extends; `None` without that permission.
+    /// The data and folders of `tenant` that the caller may access with `permission`: the union over all
+    /// grants that have it. `None` if no grant has it.
     pub fn scope(&self, tenant: &Tenant, permission: Permission) -> Option<Scope> {
         let mut grants = self.grants_in(tenant).filter(|grant| grant.permissions.permit(permission));
         let first = grants.next()?.scope.clone();

@@ -27,8 +27,8 @@ pub struct Account {
     pub person: Person,
     /// See [`crate::providers::Profile::fingerprint`]. For a local user it changes with the password.
     pub fingerprint: String,
-    /// The means to query the provider again: the encrypted OIDC grant, or the name by which LDAP has found
-    /// the user.
+    /// The value needed to query the provider again: the encrypted OIDC grant, or the name by which LDAP
+    /// found the user.
     pub grant: String,
     pub status: Status,
     /// See [`crate::providers::Profile::warning`].
@@ -52,7 +52,8 @@ impl Account {
         sha256(&format!("{}\n{browser}", Self::id_of(person)))
     }
 
-    /// Whether both accounts belong to the same LDAP entry, which has been renamed or moved.
+    /// Whether both accounts belong to the same LDAP entry, which has been renamed or moved: they have the
+    /// same fingerprint, but different ids.
     pub(crate) fn is_renamed(&self, other: &Self) -> bool {
         [self, other].iter().all(|account| account.person.method == SignInMethod::Ldap)
             && !self.fingerprint.is_empty()
@@ -232,7 +233,7 @@ impl Entries {
     /// Reads the content of the whole document.
     ///
     /// # Errors
-    /// [`base::ErrorKind::Corrupt`] for damaged content, and for that of a newer program.
+    /// [`base::ErrorKind::Corrupt`] if the content is damaged, or was written in a newer format.
     pub fn decode(content: &[u8]) -> Result<Self> {
         let Content { version, entries } = serde_json::from_slice(content).map_err(corrupt)?;
         if version != VERSION {
@@ -312,6 +313,8 @@ impl Entries {
     /// Adds `account` to `edits`. If its LDAP entry was renamed, it takes over the credentials of the old names. If its name previously
     /// belonged to someone else, that person's credentials are removed.
     pub(crate) fn set_account(&self, edits: &mut Edits, account: &Arc<Account>) {
+        // `renamed` collects the account ids that the same LDAP entry had under earlier names.
+        // `has_predecessor` is set if the id of `account` is already stored with another fingerprint.
         let (mut renamed, mut has_predecessor) = (BTreeSet::new(), false);
         for entry in self.after(edits) {
             if let Entry::Account(old) = entry {
@@ -322,6 +325,8 @@ impl Entries {
         let is_replaced = |owner: &str| renamed.contains(owner) || (has_predecessor && owner == account.id);
         let owned =
             Vec::from_iter(self.after(edits).filter(|entry| entry.owner().is_some_and(is_replaced)).cloned());
+        // Credentials of an earlier name move to `account`. Those of a predecessor, and approved device
+        // requests, are removed.
         for entry in owned {
             match entry {
                 Entry::Credential(old) if old.account != account.id => {

@@ -11,7 +11,8 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 /// Path below the external URL to which the provider sends browsers back.
 pub const CALLBACK_PATH: &str = "/trefoil/api/v1/oidc/callback";
 
-/// URL under which browsers reach the server, without a slash at its end; empty if it is not configured.
+/// The URL at which browsers reach the server, without a trailing slash. Falls back to `ruler.external_url`,
+/// and is empty if neither is configured.
 pub fn external_url(config: &Config) -> &str {
     let own = &config.trefoil.sign_in.external_url;
     if own.is_empty() { &config.ruler.external_url } else { own }.trim_end_matches('/')

@@ -1,8 +1,12 @@
-//! The state of a rule group, and the merging of its copies.
+//! The alert state of a rule group, and how copies of that state are merged.
 //!
-//! An alert is active until its rule has a complete evaluation that is newer than the last one which found
-//! the alert. So copies can arrive late, twice and in any order, and the passing of time ends nothing. All
-//! times are evaluation times, in Unix nanoseconds.
+//! Each alert records the last evaluation that found it (`seen_ns`), and each rule records its last
+//! evaluation over complete data (`complete_ns`). `RuleState::merge` keeps the newer of each, and ends every
+//! alert whose `seen_ns` is before `complete_ns`. For example, an alert last seen at 10:00 ends when a
+//! complete evaluation at 10:01 does not find it.
+//!
+//! Copies can therefore arrive late, twice and in any order, and no alert ends merely because time passes.
+//! All times are evaluation times, in Unix nanoseconds.
 
 use crate::PostedAlert;
 use base::unit::{DAY_NS, MINUTE_NS};
@@ -11,10 +15,10 @@ use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-/// Time for which an alert that has fired and ended is remembered, so that its end reaches all who know it.
+/// Retention of an alert that has fired and ended, so that its end reaches every node that knows the alert.
 pub const ENDED_RETENTION_NS: i64 = 15 * MINUTE_NS;
 
-/// Time for which an alert about an event that has ended waits for its notification.
+/// Retention of an ended event alert whose notification is still outstanding.
 const AWAITING_RETENTION_NS: i64 = DAY_NS;
 
 /// Approximate size of a record without its message.
@@ -94,13 +98,14 @@ pub struct Record {
     pub turns: Turns,
 }
 
-/// The groups of notifications in which an alert has had its turn since it began to fire.
+/// The notification groups that have already handled an event alert since it began to fire.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Turns {
     /// Hashes of the groups.
     pub groups: BTreeSet<u64>,
-    /// Whether these were all its groups. Routes that are added later then owe it nothing.
+    /// Whether every group of the alert has handled it. If so, routes that are added later do not notify
+    /// about it.
     pub is_complete: bool,
 }
 
@@ -124,7 +129,7 @@ impl Record {
         self.fired_ns.is_some() && !self.has_ended
     }
 
-    /// Whether it is an alert about an event, and a group has yet to notify of it.
+    /// Whether this is an event alert that has fired, and that some notification group has yet to handle.
     pub fn awaits_turn(&self) -> bool {
         self.fired_ns.is_some() && !self.turns.is_complete && self.is_about_event()
     }
@@ -134,26 +139,29 @@ impl Record {
         provenance.is_some_and(|rule| rule.reports_events)
     }
 
-    /// Time for which it is remembered after its end.
+    /// How long the record is kept after the alert has ended.
     fn retention_ns(&self) -> i64 {
         match self.is_about_event() {
             true if self.awaits_turn() => AWAITING_RETENTION_NS,
-            // A ruler repeats the end without the turns, so the record must outlast that of the ruler.
+            // A ruler resends the ended alert without `turns`, so this record must outlive the ruler's copy.
             true => 2 * ENDED_RETENTION_NS,
             false => ENDED_RETENTION_NS,
         }
     }
 
-    /// Joins two copies. If they come from the same evaluation and only one has ended, the alert goes on.
+    /// Merges two copies of a record. The newer copy wins. If both come from the same evaluation and only one
+    /// has ended, the alert stays active.
     fn merged(&self, other: &Self) -> Self {
         let order = |record: &Self| (record.seen_ns, !record.has_ended);
         let (older, newer) = if order(self) <= order(other) { (self, other) } else { (other, self) };
         let mut merged = newer.clone();
-        // A ruler that could not read the state takes a firing alert for a new one.
+        // A ruler that could not read the state reports a firing alert as new and pending. Keep the original
+        // times.
         if older.is_firing() && newer.fired_ns.is_none() {
             (merged.active_ns, merged.fired_ns) = (older.active_ns, older.fired_ns);
         }
         merged.message = merged.message.or_else(|| older.message.clone());
+        // Turns belong to one firing, so they are not carried over if the alert has fired again.
         if older.fired_ns == merged.fired_ns {
             merged.turns.groups.extend(&older.turns.groups);
             merged.turns.is_complete |= older.turns.is_complete;
@@ -167,7 +175,8 @@ impl Record {
 }
 
 impl Change {
-    /// Whether a stored copy needs this change. Most changes only confirm an alert.
+    /// Whether the change must be persisted. Most changes only confirm that an alert is still active, and
+    /// need not be.
     pub fn must_be_stored(&self) -> bool {
         let essence = |record: &Record| {
             let labels = record.message.as_ref().map(|message| message.labels.clone());
@@ -181,7 +190,8 @@ impl Change {
 }
 
 impl RuleState {
-    /// Adds what `other` knows. Returns the earlier records of the alerts that have changed.
+    /// Merges `other` into this state, and ends the alerts that the newest complete evaluation did not find.
+    /// Returns the previous record of each alert that has changed, or `None` for a new alert.
     pub fn merge(&mut self, other: Self) -> BTreeMap<AlertId, Option<Record>> {
         let mut replaced = BTreeMap::new();
         for (id, record) in other.alerts {
@@ -223,7 +233,9 @@ impl GroupState {
         changes
     }
 
-    /// Adds to `report`, which names all rules that the group has now, the end of the other rules whose grace is over.
+    /// Ends the alerts of deleted rules. `report` lists all rules that the group has now. Any other known
+    /// rule is added to it as a complete evaluation without alerts, once its grace period is over or the
+    /// whole group is removed.
     pub fn add_removals(&self, report: &mut Self) {
         let Header { evaluated_ns, grace_ns, is_removed, .. } = report.header;
         for (id, rule) in &self.rules {
@@ -249,7 +261,8 @@ impl GroupState {
         !self.header.is_removed || age_ns(self.header.evaluated_ns) <= ENDED_RETENTION_NS
     }
 
-    /// Moves later evaluations back to `time_ns`. They were made under a clock that was ahead, and would overrule the coming ones.
+    /// Clamps all evaluation times to `time_ns`. Later times come from a clock that was ahead, and would win
+    /// against the coming evaluations.
     pub fn date_back(&mut self, time_ns: i64) {
         let limit = |ns: &mut i64| *ns = time_ns.min(*ns);
         limit(&mut self.header.evaluated_ns);
@@ -270,7 +283,8 @@ impl GroupState {
         self.rules.get_mut(&rule)?.alerts.get_mut(&id)
     }
 
-    /// Divides `records` of this group among one or more copies of about `bytes_max`. None of these ends an alert that it lacks.
+    /// Splits `records` of this group into one or more copies of about `bytes_max` bytes each. Their
+    /// `complete_ns` is 0, so merging one does not end the alerts that it lacks.
     pub fn parts<'a>(
         &self,
         records: impl Iterator<Item = (RuleId, AlertId, &'a Record)>,

@@ -1,4 +1,14 @@
-//! Groups of alerts and the times at which they are notified.
+//! Sorts alerts into notification groups, and schedules when each group is notified.
+//!
+//! `Dispatcher::insert` adds an alert to one group for each matching route. A new group is due after the
+//! route's `group_wait`. `take_some_due` returns the due groups and reschedules each after its
+//! `group_interval`. Once the receiver has been notified, `remove_resolved` drops the resolved alerts, and a
+//! group is removed with its last alert.
+//!
+//! Groups wait in *lanes*: each receiver has up to 64 queues, chosen by a hash of the alert name, so that an
+//! alert storm or a slow receiver does not delay other alerts. A *departed* alert no longer belongs to its
+//! group, for example after the routes have changed, but is kept there so that the group's recipients learn
+//! when it ends.
 
 use crate::alert::{Alert, Occurrence};
 use crate::route::Route;
@@ -43,12 +53,13 @@ impl GroupId {
         GROUP_BYTES + (self.receiver.len() + self.route.len() + self.labels.bytes().len()) as u64
     }
 
-    /// The form in which the state of an alert names the group.
+    /// The hash by which the stored state of an alert refers to this group.
     pub(crate) fn stored_hash(&self) -> u64 {
         xxh3_64(format!("{}/{}/{self}", self.receiver, self.ordinal).as_bytes())
     }
 
-    /// The group of `receiver` that is displayed as `key` and has an alert with `labels`.
+    /// Reconstructs a group of `receiver` from its displayed `key` and the `labels` of one of its alerts. The
+    /// key does not contain the ordinal, which is set to 0.
     pub fn from_key(receiver: &str, key: &str, labels: &Labels) -> Option<Self> {
         // The key lists the group's labels in sorted order. So strip the alert's labels from the end of the key, last label
         // first; each one that matches belongs to the group.
@@ -102,9 +113,10 @@ pub struct DueGroup {
     pub alerts: Vec<Arc<Alert>>,
     /// Alerts that were notified in this group, and that changed routes have put elsewhere or that nobody reports any more.
     pub departed: Vec<Arc<Alert>>,
-    /// Hash of the name of its first alert. The many groups of a storm share few topics.
+    /// Hash of the `alertname` of the group's first alert, which selects its lane. The many groups of an
+    /// alert storm share a few topics.
     pub topic: u64,
-    /// The alerts about events that have their turn with this notification.
+    /// The event alerts that this notification handles.
     pub(crate) events: Vec<Occurrence>,
 }
 
@@ -118,7 +130,8 @@ pub struct AlertGroup {
     alerts: BTreeMap<Labels, Arc<Alert>>,
     /// See [`DueGroup::departed`]. Later messages about these alerts do not arrive here.
     departed: BTreeMap<Labels, Arc<Alert>>,
-    /// Whether the group was made for departed alerts, so that the root route may replace its route.
+    /// Whether the group was created only for departed alerts. Its `route` may then be the root route as a
+    /// substitute, and is replaced when a regular alert arrives.
     is_retired: bool,
     /// Memory of the alerts, which a notification copies.
     alerts_bytes: u64,
@@ -179,7 +192,7 @@ impl Queues {
 pub struct Dispatcher {
     groups: BTreeMap<Arc<GroupId>, AlertGroup>,
     queues: Queues,
-    /// Copies that the groups of a route share, by the address of the route in the tree.
+    /// A shared copy of each route for its groups, keyed by the route's memory address in the tree.
     routes: HashMap<usize, Arc<Route>>,
     quotas: Quotas,
     tenant: Tenant,
@@ -207,7 +220,8 @@ impl Dispatcher {
     /// Adds an alert to its groups below `root`.
     ///
     /// # Errors
-    /// The first limit that keeps it out of a group. The groups that have the alert already get its new version in any case.
+    /// The first limit that keeps the alert out of a group. Groups that already contain the alert are updated
+    /// regardless.
     pub fn insert(&mut self, root: &Route, alert: &Arc<Alert>, now_ns: i64) -> Result<()> {
         self.insert_except(root, alert, &[], now_ns)
     }
@@ -234,7 +248,9 @@ impl Dispatcher {
         })
     }
 
-    /// Adds an alert from before a gap. It may have ended meanwhile, so its new groups wait until its sender should have said so.
+    /// Adds an alert whose last report predates an interruption. The alert may have ended in the meantime, so
+    /// its new groups wait for the alert's validity period, by which time its sender should have reported the
+    /// end.
     ///
     /// # Errors
     /// The errors of [`Dispatcher::insert`].
@@ -242,7 +258,8 @@ impl Dispatcher {
         self.insert_until(root, alert, &[], &|_| now_ns.saturating_add(alert.valid_ns()))
     }
 
-    /// Adds an alert to its groups. A group that was not notified yet is due at `due_ns` at the latest.
+    /// Adds an alert to its groups, except the `skipped` ones. A group that has never been notified becomes
+    /// due no later than the time that `due_ns` returns for its route.
     fn insert_until(
         &mut self,
         root: &Route,
@@ -256,6 +273,8 @@ impl Dispatcher {
             if skipped.contains(&id) {
                 continue;
             }
+            // Reserve memory for the alert, and create the group if necessary. After the first error no more
+            // groups are created, but existing groups are still updated.
             let made = match self.groups.get(&id) {
                 Some(group) if group.alerts.contains_key(&alert.labels) => Ok(()),
                 Some(_) => self.charge.grow(MEMBER_BYTES),
@@ -266,6 +285,8 @@ impl Dispatcher {
                 result = result.and(made);
                 continue;
             };
+            // A group that held only departed alerts starts afresh, with the matching route and its
+            // `group_wait`.
             if std::mem::take(&mut group.is_retired) {
                 (group.route, group.has_been_notified) = (shared_route(&mut self.routes, route), false);
             }
@@ -381,14 +402,15 @@ impl Dispatcher {
         self.queues.next_times_ns().filter(|next_ns| *next_ns > time_ns).min()
     }
 
-    /// Lets a group be due at `due_ns` at the latest.
+    /// Brings the due time of a group forward to `due_ns`, unless it is already earlier.
     pub fn hasten(&mut self, id: &GroupId, due_ns: i64) {
         if let Some(group) = self.groups.get_mut(id).filter(|group| due_ns < group.next_ns) {
             self.queues.set_due(group, due_ns);
         }
     }
 
-    /// Lets no group that was notified wait longer than its `group_interval` from `now_ns`, after the clock has been set back.
+    /// Handles a clock that was set back: each group that has been notified before becomes due at most one
+    /// `group_interval` after `now_ns`.
     pub fn date_back(&mut self, now_ns: i64) {
         for group in self.groups.values_mut().filter(|group| group.has_been_notified) {
             let due_ns = now_ns.saturating_add(group.route.group_interval.ns());
@@ -440,8 +462,8 @@ impl Dispatcher {
         (due, is_full)
     }
 
-    /// Removes the alerts of a group that were resolved at `now_ns` and whose receivers know it. Alerts that fire again since
-    /// then stay.
+    /// Removes from a group those `notified` alerts that were resolved at `now_ns`. An alert that has fired
+    /// again since then stays.
     pub fn remove_resolved(&mut self, id: &GroupId, notified: &[Arc<Alert>], now_ns: i64) {
         for alert in notified.iter().filter(|alert| alert.is_resolved(now_ns)) {
             self.remove_from(id, alert);

@@ -150,7 +150,8 @@ pub fn range(text: &str, names: &[&str], first: i32) -> Result<RangeInclusive<i3
     };
     let (start, end) = text.split_once(':').unwrap_or((text, text));
     let (start, end) = (value(start).ok_or_else(invalid)?, value(end).ok_or_else(invalid)?);
-    // Days of the month may count from the end on one side only.
+    // Negative days count from the end of the month, so `25:-1` is valid. Only bounds with the same sign can
+    // be compared.
     let is_empty = start > end && (start < 0) == (end < 0);
     if is_empty { Err(invalid()) } else { Ok(start..=end) }
 }

@@ -32,7 +32,8 @@ impl Matchers {
     }
 }
 
-/// The form of group keys: `{a="b",c=~"d"}`, sorted as in Alertmanager, because the keys of incidents are made of it.
+/// Formats the matchers as in group keys: `{a="b",c=~"d"}`. They are sorted as in Alertmanager, because
+/// incident keys are derived from this text.
 impl std::fmt::Display for Matchers {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         let mut sorted = Vec::from_iter(&self.0);
@@ -56,12 +57,15 @@ pub fn estimated_bytes(
     pairs.chain(regex.values().map(|pattern| regex_bytes(pattern))).chain(texts).sum()
 }
 
-/// Estimates a compiled expression. Classes of Unicode are large, and a counted repetition copies what it repeats.
+/// Estimates the memory of a compiled regular expression. Unicode classes are large, and a counted repetition
+/// such as `{50}` copies the part that it repeats.
 fn regex_bytes(pattern: &str) -> usize {
     const BASE_BYTES: usize = 6000;
     const BYTES_MAX: usize = 20 << 20;
     let count = |text: &str| pattern.matches(text).count();
     let once = pattern.len() * 60 + (count(".") + count("[^")) * 800 + (count("\\p") + count("\\P")) * 45_000;
+    // Repetitions of groups can nest, so their counts are multiplied. Of all other repetitions, only the
+    // largest count is used.
     let (mut of_groups, mut of_others) = (1_usize, 1);
     for (at, _) in pattern.match_indices('{') {
         let bounds = pattern[at + 1..].split(['{', '}']).next().unwrap_or_default().split(',');
@@ -75,7 +79,8 @@ fn regex_bytes(pattern: &str) -> usize {
     BASE_BYTES + once.saturating_mul(of_groups).saturating_mul(of_others).min(BYTES_MAX)
 }
 
-/// Matches `separator` outside of quoted texts. The quotation mark that ends such a text counts as outside.
+/// Returns a stateful predicate, for `split` or `find`, that matches `separator` outside double quotes. A
+/// closing quote counts as outside, and an opening quote does not.
 fn unquoted(separator: char) -> impl FnMut(char) -> bool {
     let (mut is_quoted, mut is_escaped) = (false, false);
     move |c| {
@@ -118,7 +123,8 @@ fn closing_quote(text: &str) -> Option<usize> {
     text.find(unquoted('"'))
 }
 
-/// Joins the three forms in which matchers can be written.
+/// Combines the three ways of writing matchers: a map of exact values, a map of regular expressions, and
+/// matcher strings.
 ///
 /// # Errors
 /// [`base::ErrorKind::Invalid`] for a malformed matcher.

@@ -34,7 +34,8 @@ pub struct RouteConfig {
 }
 
 impl RouteConfig {
-    /// Estimates the memory of the parsed tree. Each node has a copy of `inherited` bytes from the nodes above it.
+    /// Estimates the memory of the parsed tree. Each node holds a copy of the `inherited` bytes of its
+    /// ancestors.
     pub(crate) fn estimated_bytes(&self, inherited: usize) -> usize {
         let in_map = |text: &String| text.len() + 2 * size_of::<String>();
         let maps = [&self.labels, &self.equal, &self.match_re]
@@ -49,14 +50,15 @@ impl RouteConfig {
     }
 }
 
-/// A node of the tree with all its values.
+/// A node of the routing tree, with inherited values filled in.
 #[derive(Clone, Debug)]
 pub struct Route {
     /// Matchers of this node and of those above it. Part of the stored identity of groups, so its spelling must not change.
     pub key: String,
     /// `key` in Alertmanager's spelling, which is sent to receivers.
     sent_key: String,
-    /// Number of earlier nodes with the same key and receiver. Each of these nodes has its own groups, because its times can differ.
+    /// Number of earlier nodes with the same key and receiver. Each of these nodes has its own groups,
+    /// because their timing settings can differ.
     pub ordinal: u32,
     /// Name of the receiver.
     pub receiver: String,
@@ -68,13 +70,14 @@ pub struct Route {
     pub group_interval: Period,
     /// Time after which an unchanged group is notified again.
     pub repeat_interval: Period,
-    /// Whether alerts notify only if they outlive the alert of their cause; `None` if their rules say so.
+    /// Whether an alert with a known cause is held back unless it outlives the alert of that cause. `None`
+    /// leaves this to the alert's rule.
     pub wait_for_cause: Option<bool>,
     /// Names of the intervals in which no notification is sent.
     pub mute_time_intervals: Vec<String>,
     /// Names of the only intervals in which notifications are sent; empty for all times.
     pub active_time_intervals: Vec<String>,
-    /// Texts about the groups of this node for their notifications. The values are templates.
+    /// Route labels, which the notifications of this node's groups can use. The values are templates.
     pub labels: BTreeMap<String, String>,
     /// Nodes below this one.
     pub routes: Vec<Self>,
@@ -88,7 +91,7 @@ impl Route {
     /// Parses a tree.
     ///
     /// # Errors
-    /// [`base::ErrorKind::Invalid`] with the text of Alertmanager where it has the same check.
+    /// [`base::ErrorKind::Invalid`], with Alertmanager's error message for the checks that it has too.
     pub fn parse(config: &RouteConfig) -> Result<Self> {
         let receiver = config.receiver.clone().filter(|receiver| !receiver.is_empty());
         let receiver =
@@ -180,7 +183,8 @@ impl Route {
         Ok(route)
     }
 
-    /// The stored `key` of a group of this tree as Alertmanager spells it; `None` if its route is gone.
+    /// Converts the stored group `key` to Alertmanager's spelling. Returns `None` if its route is no longer
+    /// in this tree.
     pub(crate) fn sent_group_key(&self, key: &str) -> Option<String> {
         match key.strip_prefix(&self.key)? {
             labels if labels.starts_with(':') => Some(format!("{}{labels}", self.sent_key)),
@@ -188,8 +192,9 @@ impl Route {
         }
     }
 
-    /// Nodes whose receivers get an alert with `labels`: the first that matches on each level, and more where `continue` is
-    /// set. As in access policies, the alias of a missing label stands in for it, such as `k8s_namespace_name` for `namespace`.
+    /// Returns the routes that get an alert with `labels`: the first match on each level, and further matches
+    /// where `continue` is set. As in access policies, a missing label is replaced by its alias, such as
+    /// `k8s_namespace_name` for `namespace`.
     pub fn matching(&self, labels: &Labels) -> Vec<&Self> {
         self.matching_by(&|name| {
             let of_alias = || label_access::alias(name).and_then(|alias| labels.get(alias));

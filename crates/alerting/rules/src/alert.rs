@@ -1,4 +1,12 @@
-//! Alerts of a rule and their states: pending while the expression holds for less than `for`, then firing, then resolved.
+//! The alerts of a rule and their states: pending while the expression has held for less than `for`, then
+//! firing, then resolved.
+//!
+//! `AlertTracker::update` applies the result of one evaluation, and `take_due` returns the messages to send.
+//! Two cases need more care:
+//!
+//! - Missed evaluations do not count towards the `for` and `keep_firing_for` timers (`Alert::resume`).
+//! - An evaluation over incomplete data (`update_part`) ends an alert only if it read all the streams that
+//!   were read when the alert was last found (`Basis`).
 
 mod backdating;
 mod erasure;
@@ -80,6 +88,7 @@ pub struct Alert {
     /// How complete the data was when this process last found the alert.
     #[serde(skip)]
     basis: Basis,
+    /// The state of the `for` timer before the last gap in evaluations, which `extend_back` may restore.
     #[serde(skip)]
     pause: Option<Pause>,
     /// Annotations about the rows behind the alert, which are added when it is sent.
@@ -140,7 +149,7 @@ pub struct AlertMessage {
     pub provenance: Option<Arc<Provenance>>,
     /// Service that fails, if the alert says so.
     pub failure: Option<ServiceFailure>,
-    /// Services that the evidence names as causes. Pins keep their data.
+    /// Services that the evidence names as causes. Pins retain the data of these services too.
     pub causes: Vec<ServiceId>,
     /// The read of the stores that produced the labels and annotations; `None` if they do not come from rows.
     pub reading: Option<Arc<Reading>>,
@@ -176,7 +185,7 @@ impl Resending {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) enum Basis {
     Complete,
-    /// Some streams are missing, and their rows end at this time. The evaluation read none of those rows.
+    /// Some streams are missing, but none has rows after this time. The evaluation read none of their rows.
     RowsAfter(i64),
     /// Any rows may be missing.
     #[default]
@@ -184,7 +193,8 @@ pub(crate) enum Basis {
 }
 
 impl Basis {
-    /// Whether an evaluation on this basis has all streams that one on the `earlier` basis has read.
+    /// Whether an evaluation on this basis has read every stream that an evaluation on the `earlier` basis
+    /// read. Only then does the absence of an alert prove that it has ended.
     fn includes(self, earlier: Self) -> bool {
         match (self, earlier) {
             (Self::Complete, _) => true,
@@ -210,7 +220,7 @@ impl Default for Pace {
     }
 }
 
-/// The `for` timer of an alert at the beginning of a time without evaluations.
+/// The state of an alert's `for` timer when a gap in evaluations began.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Pause {
     active_ns: i64,
@@ -241,7 +251,7 @@ impl AlertTracker {
     /// that are pending or firing.
     ///
     /// # Errors
-    /// The text of Prometheus if two alerts have the same labels; nothing is changed then.
+    /// Prometheus's error message if two alerts have the same labels. Nothing is changed then.
     pub fn update(
         &mut self,
         ts_ns: i64,
@@ -249,9 +259,12 @@ impl AlertTracker {
         found: Vec<(AlertTexts, f64)>,
     ) -> Result<usize> {
         self.update_part(ts_ns, timing, found, Basis::Complete)?;
+        // Forget pending alerts that ended without having fired.
         self.alerts.retain(|_, alert| alert.resolved_ns.is_none() || alert.fired_ns.is_some());
         self.complete_ns = ts_ns;
         self.of_any_rule = None;
+        // This evaluation did not find the remaining inherited alerts. Keep only those that `keep_firing_for`
+        // still keeps firing.
         self.inherited.retain(|_, record| {
             record.seen_ns = ts_ns;
             record.is_firing() && ts_ns - *record.kept_ns.get_or_insert(ts_ns) < timing.keep_firing_ns
@@ -311,9 +324,9 @@ impl AlertTracker {
         Ok(self.active().count())
     }
 
-    /// Moves the start of a pending alert back to `active_ns`, if the alert was first seen at or before `first_seen_ns`.
-    /// `active_ns` is the missed evaluation since which the expression has held. If that is the first missed evaluation, the
-    /// alert gets the start that it had before.
+    /// Moves the start of a pending alert back to `active_ns`, the time of a missed evaluation since which
+    /// the expression has held. Applies only if the alert was first seen at or before `first_seen_ns`. If the
+    /// expression held throughout the gap, the alert gets back the start that it had before the gap.
     pub fn extend_back(&mut self, labels: &Labels, first_seen_ns: i64, active_ns: i64) {
         if let Some(alert) = self.alerts.get_mut(labels)
             && alert.state == AlertState::Pending
@@ -469,6 +482,8 @@ impl Alert {
         }
     }
 
+    /// Whether the alert must be sent at `ts_ns`: it has fired but was never sent, it was resolved after the
+    /// last message, or `resend_ns` has passed. A clock that was set back also causes a resend.
     fn is_due(&self, ts_ns: i64, resend_ns: i64) -> bool {
         match (self.fired_ns, self.last_sent_ns) {
             (None, _) => false,

@@ -3,13 +3,17 @@
 /// Fixed overhead of a compiled regular expression.
 const REGEX_PROGRAM_BYTES: u64 = 18_000;
 
-/// Parts of a program: a character, a class that has all lengths of UTF-8, and a class of Unicode such as `\pL`.
+/// Estimated compiled size of one character, of a class that spans all UTF-8 lengths such as `.`, and of a
+/// Unicode class such as `\pL`.
 const CHARACTER_BYTES: u64 = 80;
 const WIDE_CLASS_BYTES: u64 = 1000;
 const UNICODE_CLASS_BYTES: u64 = 50_000;
 
 /// Estimates the memory of the compiled `pattern`. Its backslashes may be doubled, as in a string literal.
 pub fn regex_bytes(pattern: &[u8]) -> u64 {
+    // `sum` is the estimate so far. `last` is the size of the last character, class or group, which a
+    // following `{n,m}` multiplies. `outer` and `class_start` hold the value of `sum` at each open `(` and at
+    // an open `[`.
     let (mut outer, mut sum, mut last) = (Vec::new(), 0_u64, 0_u64);
     let (mut previous, mut class_start, mut skipped_to) = (b' ', None, 0);
     for (at, &byte) in pattern.iter().enumerate() {
@@ -25,6 +29,7 @@ pub fn regex_bytes(pattern: &[u8]) -> u64 {
             }
             b'D' | b'S' | b'W' if is_escaped => WIDE_CLASS_BYTES,
             _ if is_escaped => CHARACTER_BYTES,
+            // `.` and `^` always count as wide. A non-ASCII byte does so only inside a class.
             b'.' | b'^' | 0x80.. if byte < 0x80 || class_start.is_some() => WIDE_CLASS_BYTES,
             b'[' => {
                 class_start.get_or_insert(sum);
@@ -57,7 +62,8 @@ fn name_length(text: &[u8]) -> usize {
     2 + name.iter().take_while(|byte| byte.is_ascii_alphabetic() || matches!(byte, b'^' | b'_')).count()
 }
 
-/// The larger bound of a repetition such as `2,5}`; 0 for other texts.
+/// The larger bound of a repetition, given the text after its `{`. For example, `2,5}` gives 5. Returns 0 if
+/// `text` does not begin with a bound.
 fn repetitions(text: &[u8]) -> u64 {
     let bounds = text.iter().take(10).take_while(|byte| byte.is_ascii_digit() || **byte == b',');
     let add = |(most, number): (u64, u64), byte: &u8| {

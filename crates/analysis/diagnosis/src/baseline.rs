@@ -1,5 +1,9 @@
-//! Data from the same time of day, one day and one week earlier. It separates routine changes from new problems, and reveals problems that
-//! began before the grid.
+//! Data from the same time of day, one day and one week earlier. It separates routine changes from new
+//! problems, and reveals problems that began before the grid, the time range that is being diagnosed.
+//!
+//! Each earlier day is a `System` of its own, with its own node and edge indexes. `same_subject` and
+//! `same_series` find the counterpart of today's series by name, and `has_same_change` tests whether it
+//! changed in the same way.
 
 pub mod requests;
 
@@ -15,7 +19,7 @@ use std::ops::Range;
 
 const DAY_MS: i64 = 86_400_000;
 
-/// The earlier times for which there is data, the newest first.
+/// The earlier days for which there is data, the newest first.
 pub struct Baseline<'a>(pub Vec<System<'a>>);
 
 impl<'a> Baseline<'a> {
@@ -29,7 +33,8 @@ impl<'a> Baseline<'a> {
         self.0.iter().filter_map(move |day| Some((day, load_of(day, same_subject(system, subject, day)?)?)))
     }
 
-    /// The day on which the series of a symptom changed in the same way at the same time. Failed requests are never routine.
+    /// Returns the name of an earlier day, such as `a day before`, on which the series of `symptom` changed
+    /// in the same way at the same time. Failed requests are never routine.
     pub fn routine_day(&self, system: &System<'_>, symptom: &Symptom) -> Option<&'static str> {
         let repeats = |day: &&System<'_>| {
             same_series(system, symptom, day).iter().any(|old| has_same_change(system, symptom, day, old))
@@ -44,6 +49,8 @@ impl<'a> Baseline<'a> {
     /// time on every earlier day. A job ends when its work is done, so the exact times differ.
     fn day_of_job(&self, system: &System<'_>, symptom: &Symptom) -> Option<&System<'a>> {
         let is_end = (symptom.subject, symptom.sign) == (Subject::Lines, Kind::Silence);
+        // A job ran partly if it logged in some blocks of time, but not in the first two or the last two.
+        // Blocks in which the whole system logged nothing are ignored.
         let ran_partly = |day: &&System<'_>| {
             let Some(id) = day.node_id(system.name(symptom.node)) else { return false };
             let [own, all] =
@@ -63,7 +70,8 @@ impl<'a> Baseline<'a> {
         days.next().filter(|_| is_job)
     }
 
-    /// The highest rate that a message may have had on each day on which its service sent logs.
+    /// An upper bound on the rate per second that `message` had on each day on which its service sent logs.
+    /// Lines that no known pattern accounts for are counted as if they were this message.
     pub fn rates_of(&self, message: &Message) -> impl Iterator<Item = (&System<'a>, f64)> {
         self.0.iter().filter(|day| !day.observations.has_only_volumes).filter_map(|day| {
             let node =
@@ -97,6 +105,8 @@ pub fn mean(values: &[f64]) -> f64 {
     known().sum::<f64>() / known().count() as f64
 }
 
+/// Finds the counterpart of today's `subject` in the earlier `day`, by the names of its services and
+/// operation.
 fn same_subject(system: &System<'_>, subject: Subject, day: &System<'_>) -> Option<Subject> {
     match subject {
         Subject::Requests(node, operation) => {
@@ -157,16 +167,21 @@ pub fn same_series(system: &System<'_>, symptom: &Symptom, day: &System<'_>) -> 
     }
 }
 
+/// Whether `old`, the symptom's series on the earlier `day`, shows at least `ROUTINE_SHARE_MIN` of today's
+/// change at the same time of day, give or take `JITTER_SECONDS`.
 fn has_same_change(system: &System<'_>, symptom: &Symptom, day: &System<'_>, old: &[f64]) -> bool {
     let (steps, usual) = (&symptom.episode.steps, symptom.chart.baseline.unwrap_or(0.0));
     let level = symptom.chart.values.get(steps.clone()).map_or(f64::NAN, mean);
     let offset_ms = age_days(system, day) * DAY_MS + day.timeline.start_ms(0);
+    // Converts one of today's steps to a fractional step of the earlier day, whose steps may have another
+    // length.
     let position =
         |step| (system.timeline.start_ms(step) - offset_ms) as f64 / 1e3 / day.timeline.step_seconds;
     let (start, end) = (position(steps.start), position(steps.end));
     let mean_of = |part: Range<f64>| {
         old.get(part.start as usize..(part.end.ceil() as usize).min(old.len())).map_or(f64::NAN, mean)
     };
+    // The fraction of today's change that a value shows: 0 at the usual level, and 1 at today's level.
     let share = |value: f64| (value - usual) / (level - usual);
     let is_alike = |shift: f64| {
         let (value, length) = (mean_of(start + shift..end + shift), end.ceil() - start.floor());

@@ -1,9 +1,13 @@
 //! Follows a symptom along the call graph to the node that accounts for most of it.
 //!
-//! Failures and time are followed down to the callees, and changes of traffic up to the callers. Each step compares the symptom's
-//! episode with its baseline, so a problem of another time explains nothing.
+//! Failures and latency are followed down to the callees, and changes of traffic up to the callers. For
+//! example, if `frontend` has 100 more failures than usual and 90 of them come from calls to `checkout`,
+//! `failed_requests` moves to that edge. `failed_calls` then enters `checkout` if its own requests failed
+//! too, and the walk repeats there. Each step compares the symptom's episode with its baseline, so a problem
+//! at another time explains nothing.
 //!
-//! A walk ends, because each cycle among the methods of [`Walk`] passes through [`Walk::enter`], which admits a node only once.
+//! The walk terminates, because each cycle among the methods of [`Walk`] passes through [`Walk::enter`],
+//! which admits a node only once.
 
 use crate::change::Episode;
 use crate::describe::{describe, load_of};
@@ -30,7 +34,9 @@ struct Verdict {
 struct Walk<'a> {
     system: &'a System<'a>,
     episode: &'a Episode,
+    /// The nodes visited so far.
     path: Vec<usize>,
+    /// Nodes that are not blamed, but that also fit the evidence.
     candidates: Vec<usize>,
 }
 
@@ -87,7 +93,10 @@ impl<'a> Walk<'a> {
         system.outgoing(node).filter(move |(_, edge)| !system.is_asynchronous(edge) && !is_in_broker(edge))
     }
 
-    /// Chooses between a node's own part of an effect and the parts of its edges.
+    /// Decides whether `effect`, a node's excess failures or seconds, comes from one of its calls. `parts`
+    /// has the contribution of each edge, and `own` that of the node itself; if unknown, it is whatever the
+    /// edges do not explain. Returns the edge to follow, or `None` to blame the node. A runner-up with a
+    /// large part is noted as a candidate.
     fn choose(
         &mut self,
         node: usize,
@@ -114,7 +123,8 @@ impl<'a> Walk<'a> {
             (!node.own_failed.is_empty()).then(|| episode.excess(&node.own_failed, &node.requests.count));
         let parts = self.awaited_calls(id).map(|(id, edge)| {
             let seen = episode.excess(&edge.calls.failed, &edge.calls.count);
-            // Some clients do not mark a call whose server failed.
+            // Some clients do not mark a call as failed when its server fails. In that case, estimate the
+            // failed calls from the rise in the server's failed share.
             let server = &self.system.nodes[edge.server].requests;
             let (usual, share) = episode.levels(&server.failed, &server.count);
             let is_unmarked = own.is_some() && episode.during(&edge.calls.failed) == 0.0;
@@ -126,6 +136,9 @@ impl<'a> Walk<'a> {
         }
     }
 
+    /// Finds the cause of the failed calls on the edge `id`. In this order, the calls may not have reached
+    /// the server, the server may have failed them, or they may have timed out. Otherwise the server is
+    /// blamed, with the client as a candidate.
     fn failed_calls(&mut self, id: usize) -> Verdict {
         let (edge, episode) = (&self.system.edges[id], self.episode);
         let (server, subject) = (&self.system.nodes[edge.server], Subject::Calls(id));
@@ -323,6 +336,8 @@ impl<'a> Walk<'a> {
             *other != id && episode.during(&edge.calls.count) >= COMPARED_CALLS_MIN
         };
         let others = self.system.incoming(edge.server).filter(is_used).map(|(_, other)| rise(other));
+        // The client is to blame if the peer's other clients are unaffected. Without other clients, it is to
+        // blame if an attribute of its processes, such as the version, sets the bad calls apart.
         let is_clients = match others.reduce(f64::max) {
             Some(most) => most < rise(edge) / UNAFFECTED_DIVISOR,
             None => distinction(self.system, subject, sign, episode).is_some_and(|one| one.is_of_source),
@@ -355,11 +370,15 @@ impl<'a> Walk<'a> {
         Some((best, self.factor(&self.system.edges[best].calls.count)))
     }
 
+    /// The ratio of the rate of `counts` in the episode to its rate in the baseline.
     fn factor(&self, counts: &[f64]) -> f64 {
         let (usual, rate) = self.episode.rates(counts);
         rate / usual.max(1e-9)
     }
 
+    /// Follows a drop in a node's traffic up to its callers. If no caller accounts for it, the node is
+    /// blamed. If the caller's own traffic has dropped too, the walk continues there. Otherwise the caller
+    /// has stopped making the calls, unless it still sends them and the node no longer answers.
     fn fewer_requests(&mut self, node: usize) -> Verdict {
         let (system, episode, subject) = (self.system, self.episode, Subject::Requests(node, None));
         let Some((id, factor)) = self.source_of_change(node) else {
@@ -376,6 +395,8 @@ impl<'a> Walk<'a> {
             };
         };
         let edge = &system.edges[id];
+        // The caller counts as affected if its traffic fell by at least half the share by which these calls
+        // fell.
         let is_caller_down = self.factor(&system.nodes[edge.client].requests.count) <= (1.0 + factor) / 2.0;
         if is_caller_down && self.enter(edge.client).is_some() {
             return self.fewer_requests(edge.client);
@@ -398,6 +419,8 @@ impl<'a> Walk<'a> {
         }
     }
 
+    /// Follows a surge in a node's traffic up to its callers, as long as their traffic has grown too. A
+    /// caller that makes more calls per request, or whose calls fail more often, is examined for retries.
     fn more_requests(&mut self, node: usize) -> Verdict {
         let here = verdict(node, Kind::TrafficSurge, Subject::Requests(node, None), Kind::TrafficSurge);
         let Some((id, factor)) = self.source_of_change(node) else { return here };

@@ -1,18 +1,26 @@
-//! Finds the episodes in which a series is worse than its own past.
+//! Change-point detection: finds the episodes in which a series is worse than its own past.
 //!
-//! A scan finds the window that differs most from the time before it. Its level and the usual level then label all steps as healthy
-//! or not, which gives exact bounds and finds repetitions. Each episode is tested against the noise of the healthy steps before it.
+//! `Test::episodes` runs these steps:
+//!
+//! - `scan` finds the window that differs most from all steps before it. This gives a usual and an unusual
+//!   level.
+//! - `runs` labels every step with the level that fits it better, at a cost for each switch. This gives exact
+//!   bounds, and finds repetitions.
+//! - `judge` tests each run against the healthy steps before it, allowing for the noise observed in them.
+//!
+//! The runs are then removed from the data, and the search is repeated for weaker episodes.
 
 pub use crate::thresholds::change::{BASELINE_SECONDS_MIN, SIGNIFICANCE_MIN, SIGNIFICANCE_STRONG};
 use crate::thresholds::change::{LOG_VARIANCE_MIN, SWITCH_COST};
 use crate::timeline::{Timeline, quantile, ratio, total};
 use std::ops::Range;
 
-/// A later pass finds the weaker episodes that a stronger one has hidden.
+/// Maximum number of passes. A later pass finds the weaker episodes that a stronger one has hidden.
 const PASSES: usize = 3;
-/// Only the latest episodes of each pass are reported.
+/// Maximum number of episodes per pass. The latest ones are kept.
 const EPISODES_MAX: usize = 24;
-/// A counter that is sampled every minute spreads a sudden change over four of the shortest steps.
+/// Maximum number of steps that a transition takes. A counter that is sampled every minute spreads a sudden
+/// change over four of the shortest steps.
 pub const TRANSITION_STEPS_MAX: usize = 4;
 /// Median of the square of a standard normal variable.
 const MEDIAN_OF_SQUARES: f64 = 0.455;
@@ -100,7 +108,8 @@ impl Episode {
     }
 }
 
-/// A sum with its weight.
+/// The sum and the weight of one or more steps, such as failed requests and all requests. Their ratio is the
+/// level.
 #[derive(Clone, Copy, Debug, Default)]
 struct Mass {
     sum: f64,
@@ -194,6 +203,8 @@ impl<'a> Test<'a> {
         }
     }
 
+    /// Whether the change from `usual` to `level` is large enough to matter, by `factor` and `difference`.
+    /// Gaussian levels are logarithms, so only `factor` applies to them.
     fn is_large(&self, usual: f64, level: f64) -> bool {
         let is_beyond = match self.noise {
             Noise::Gaussian => return level - usual >= self.factor.ln(),
@@ -204,7 +215,9 @@ impl<'a> Test<'a> {
         is_beyond && (level - usual).abs() > self.difference
     }
 
-    /// The masses before and within the window that contrasts most with its past. Lengths grow by a third, so this takes O(n log n).
+    /// Finds the window, starting at `earliest` or later, that contrasts most with all steps before it.
+    /// Returns the masses before and within it. Window lengths grow by a third at a time, so this takes O(n
+    /// log n).
     fn scan(&self, masses: &[Mass], earliest: usize) -> Option<(Mass, Mass)> {
         let mut prefixes = vec![Mass::default()];
         for (step, mass) in masses.iter().enumerate() {
@@ -240,7 +253,8 @@ impl<'a> Test<'a> {
 
     /// The runs of steps that fit the unusual level better than the usual one.
     fn runs(&self, masses: &[Mass], usual: Mass, unusual: Mass) -> Vec<Range<usize>> {
-        // Keep the levels away from certainty. Otherwise a single outlier would decide a step.
+        // Smooth the levels so that neither is certain, such as a failed share of exactly 0 or 1. Otherwise a
+        // single outlier would decide a step.
         let (low, high) = match self.noise {
             Noise::Gaussian => (usual.level(), unusual.level()),
             Noise::Binomial => {
@@ -252,6 +266,8 @@ impl<'a> Test<'a> {
         let gain = |mass: &Mass| self.noise.likelihood(*mass, high) - self.noise.likelihood(*mass, low);
         let gains: Vec<f64> = masses.iter().map(|mass| gain(mass) / dispersion).collect();
         let mut runs = best_runs(&gains, SWITCH_COST);
+        // Trim each run to its first and last step with a positive gain, and drop runs that are too short or
+        // too mild.
         runs.retain_mut(|run| {
             let Some(start) = run.clone().find(|step| gains[*step] > 0.0) else { return false };
             *run = start..run.clone().rfind(|step| gains[*step] > 0.0).unwrap_or(start) + 1;
@@ -376,8 +392,11 @@ pub fn runs_of(flags: &[bool]) -> Vec<Range<usize>> {
     runs
 }
 
-/// The runs with the largest sum of gains, if each start and each end before the last step has a cost (Viterbi).
+/// Returns the runs that maximise the sum of their `gains`, where each start costs `cost`, and so does each
+/// end before the last step. This is the Viterbi algorithm with two states.
 fn best_runs(gains: &[f64], cost: f64) -> Vec<Range<usize>> {
+    // `outside` and `inside` are the best scores so far that end outside and inside a run. `switches` records
+    // for each step and state whether its best path came from the other state.
     let (mut outside, mut inside) = (0.0, f64::NEG_INFINITY);
     let mut switches = Vec::with_capacity(gains.len());
     for gain in gains {

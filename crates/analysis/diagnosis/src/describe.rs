@@ -40,8 +40,9 @@ pub fn split(
     })
 }
 
-/// Returns a duration that separates the slow requests from the usual ones. It lies below the episode's mean, and the slow
-/// requests lie above that mean, because the others pull it down.
+/// Returns a duration that separates the slow requests from the usual ones: three quarters of the way from
+/// the usual mean to the episode's mean. The slow requests lie above the episode's mean, because the others
+/// pull it down.
 fn slow_limit(load: &Load, episode: &Episode) -> f64 {
     let (usual, mean) = episode.levels(&load.seconds, &load.count);
     (usual + 3.0 * mean) / 4.0
@@ -62,6 +63,8 @@ pub fn describe(system: &System<'_>, subject: Subject, sign: Kind, episode: Epis
     if episode.is_against_day_before() {
         comparison += " at the same time a day before";
     }
+    // `rejecting` is set if more than half of the failures are 4xx responses, which need another text and
+    // query.
     let rejecting =
         load_of(system, subject).filter(|_| sign == Kind::Errors && matches!(subject, Subject::Requests(..)));
     let rejecting = rejecting.filter(|load| 2.0 * episode.during(&load.rejected) > episode.during(sums));
@@ -92,7 +95,8 @@ pub fn describe(system: &System<'_>, subject: Subject, sign: Kind, episode: Epis
     };
     let counted = rejecting.map_or(sums, |load| &load.rejected);
     let is_listing = query.as_ref().is_some_and(|query| query.language != Language::Promql);
-    // A search finds each trace once, and a sampled span stands for several.
+    // Convert the count of failures to the number of traces that a search would list: it finds each trace
+    // once, and a sampled span stands for several requests.
     let per_span = |load: &Load| {
         let traces = system.traces.independence(examples.iter().copied());
         if examples.is_empty() { 1.0 } else { traces / load.unit_of_failures(&system.traces) }
@@ -164,6 +168,8 @@ pub fn query_of(
     examples: &[usize],
 ) -> Option<Query> {
     let (load, is_failure) = (load_of(system, subject)?, matches!(sign, Kind::Errors | Kind::Unreachable));
+    // A service that is measured by aggregates comes with its own queries. For the others, build a query over
+    // spans.
     if !system.nodes[figure_owner(system, subject)].requests.queries.is_empty() {
         let Queries { failures, durations, .. } = &load.queries;
         return if is_failure {

@@ -1,4 +1,8 @@
 //! Finds an attribute that sets the failed or slow requests apart from the others.
+//!
+//! `distinction` compares how often each attribute value occurs among the bad and the good spans of an
+//! episode. For example, `service.version = 2.1` qualifies if 95 % of the failed spans have it, but only 10 %
+//! of the others.
 
 use crate::change::Episode;
 use crate::describe::split;
@@ -27,8 +31,10 @@ pub struct Distinction<'a> {
     pub good_share: f64,
 }
 
-/// Returns the attributes of a span, each with a rank that breaks ties: the version first, then the most specific location. One bad pod
-/// says nothing about its zone.
+/// Returns the attributes of a span as rank, name and value. The lower rank wins a close comparison: 0 for
+/// the version, 1 for the instance, 2 for other attributes of the process, 3 for its zone or region, and 4
+/// for attributes of the span. The more specific location comes first, because one bad pod says nothing about
+/// its zone.
 fn attributes(span: &Span) -> impl Iterator<Item = (u8, &str, &str)> {
     let source = &span.source;
     let own = span

@@ -1,4 +1,9 @@
-//! Explains one symptom by another where the call graph cannot be followed: overload, and the side effects of failures.
+//! Explains one symptom by another where the call graph cannot be followed: overload, and the side effects of
+//! failures.
+//!
+//! `reassign` links each symptom to the strongest other symptom that explains it (`Rules::explains`), without
+//! forming a cycle. Every symptom then takes the cause at the root of its chain. For example, new error logs
+//! in a caller are attributed to the callee whose failures reach that caller at the same time.
 
 use crate::report::{Kind, Unit};
 use crate::symptom::{Standing, Subject, Symptom};
@@ -12,7 +17,9 @@ use std::collections::BTreeMap;
 
 struct Rules<'a> {
     system: &'a System<'a>,
+    /// `SLACK_SECONDS` in steps.
     slack: usize,
+    /// Caches which nodes can be reached by calls from a node.
     downstream: BTreeMap<usize, Vec<bool>>,
     /// Caches whether a node received more calls, keyed by the node and the bounds of an episode.
     loads: BTreeMap<(usize, usize, usize), bool>,
@@ -67,7 +74,12 @@ pub fn can_overload(system: &System<'_>, symptom: &Symptom) -> bool {
 }
 
 impl Rules<'_> {
-    /// Whether `cause` explains `effect`. `is_load` says that the cause is additional load, which can overload other nodes.
+    /// Whether `cause` explains `effect`. `is_load` says that the cause is additional load, which can
+    /// overload other nodes.
+    ///
+    /// The cause must cover more than half of the effect's time, and an old problem cannot explain a new one.
+    /// Most rules also require that the effect is blamed on a node which the cause's symptom passes through
+    /// (`passes`).
     fn explains(&mut self, cause: &Symptom, is_load: bool, effect: &Symptom) -> bool {
         let (a, b) = (&cause.episode.steps, &effect.episode.steps);
         let shared =
@@ -172,7 +184,9 @@ impl Rules<'_> {
             })
     }
 
-    /// Whether a callee's errors or early returns account for those of a caller, though no span has failed.
+    /// Whether a callee's crashes, error logs or early returns account for the error logs or early returns of
+    /// a caller, although no span has failed. Shared example traces decide if there are enough of them, and
+    /// otherwise the onset and size do.
     fn disturbs_caller(&mut self, cause: &Symptom, effect: &Symptom) -> bool {
         let is_quiet = |sign| matches!(sign, Kind::NewErrors | Kind::MissingOperation);
         if !matches!(effect.kind, Kind::NewErrors | Kind::MissingOperation) {
@@ -191,6 +205,7 @@ impl Rules<'_> {
         // If the lists of example traces are far from complete, they may have no trace in common by chance.
         let is_listed = |one: &Symptom| 2.0 * one.trace_ids.len() as f64 >= one.events;
         if is_quiet(effect.sign) && (is_listed(cause) || shared > 0) && !effect.trace_ids.is_empty() {
+            // At least a third of the shorter list of examples must be shared.
             return 3 * shared >= effect.trace_ids.len().min(50).min(cause.trace_ids.len()).max(1);
         }
         let is_together = cause.episode.steps.start.abs_diff(effect.episode.steps.start) <= self.slack;

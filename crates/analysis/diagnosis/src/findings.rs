@@ -26,7 +26,8 @@ const CANDIDATES_MAX: usize = 3;
 /// The findings, ranked. Symptoms are sorted by strength.
 pub fn rank(system: &System<'_>, symptoms: &[Symptom]) -> Vec<Finding> {
     let mut findings = Vec::from_iter(group::all(system, symptoms).iter().map(|group| group.finding(system)));
-    // A guessed cause takes the rank of its strongest effect, which then comes after it.
+    // A guessed cause takes the score of its strongest effect if that is higher, and the effect is demoted to
+    // come after it.
     for index in 0..findings.len() {
         let Finding { cause, candidates, section, score, .. } = findings[index].clone();
         let guess = candidates.first().filter(|_| cause.basis == Basis::Simultaneous);
@@ -42,7 +43,8 @@ pub fn rank(system: &System<'_>, symptoms: &[Symptom]) -> Vec<Finding> {
     findings
 }
 
-/// Makes each of the ranked `findings` part of the first incident that began with it and has the same probable cause.
+/// Sets `part_of` of each of the ranked `findings` to the first higher-ranked incident that began at about
+/// the same time and has the same probable cause.
 pub fn relate(findings: &mut [Finding]) {
     fn probable_cause(one: &Finding) -> &String {
         one.candidates.first().filter(|_| one.cause.basis == Basis::Simultaneous).unwrap_or(&one.service)
@@ -87,7 +89,8 @@ impl Group<'_> {
             .any(|(_, one)| one == deployment)
     }
 
-    /// The start of the first failed or slow span in the first step, or else the start of that step.
+    /// The time at which the latest occurrence began: the start of the first failed or slow span in its first
+    /// step, or else the start of that step.
     fn onset_ms(&self, system: &System<'_>) -> i64 {
         let (start, traces) = (self.latest().start, &system.traces);
         let is_first = |one: &&&Symptom| {

@@ -12,7 +12,8 @@ use crate::thresholds::novelty::{
 };
 use crate::timeline::ratio;
 
-/// Marks symptoms as harmless if they are marginal, or if an earlier day had them too.
+/// Marks symptoms as harmless if they are marginal, if their service was probably renamed, or if an earlier
+/// day had them too.
 pub fn judge(system: &System<'_>, baseline: &Baseline<'_>, symptoms: &mut [Symptom]) {
     // A service that is turned off at night has no request series at that time, so its log lines are used instead.
     let silences = symptoms.iter().filter(|one| (one.subject, one.sign) == (Subject::Lines, Kind::Silence));
@@ -75,6 +76,8 @@ fn reach(system: &System<'_>, symptom: &Symptom) -> Option<f64> {
     affected(system, symptom).filter(|_| all > 0.0).map(|count| count / all)
 }
 
+/// Whether a symptom affects too few requests to matter, both per second and as a share of the busiest
+/// service's requests. Extreme latency is never marginal.
 fn is_marginal(system: &System<'_>, symptom: &Symptom) -> bool {
     let seconds = system.timeline.seconds_of(&symptom.episode.steps);
     let is_rare =
@@ -87,8 +90,9 @@ fn is_marginal(system: &System<'_>, symptom: &Symptom) -> bool {
             .is_some_and(|share| share < if symptom.is_old { MAJOR_SHARE } else { MARGINAL_SHARE_MAX })
 }
 
-/// A failure that the day before had too is an incident only if it is major. An outage of a target that was available on an
-/// earlier day is an incident.
+/// Judges a symptom that is as old as the data by the earlier days. A failure that an earlier day had too
+/// stays an incident only if it is major. An outage of a target that was available on an earlier day becomes
+/// an incident.
 fn compare_old(system: &System<'_>, baseline: &Baseline<'_>, symptom: &mut Symptom) {
     if let Some((day, old)) = baseline.loads(system, symptom.subject).next() {
         if 2.0 * ratio(mean(&old.failed), mean(&old.count)) >= mean(&symptom.chart.values) {

@@ -1,4 +1,5 @@
-//! Attributes findings about missing data to changes in Trefoil itself.
+//! Attributes findings about missing data to changes in Trefoil itself, such as a new ingest rule that drops
+//! a service's logs.
 
 use crate::observations::{Observations, Requests};
 use crate::own_changes::{OwnChange, OwnChangeKind};
@@ -7,6 +8,9 @@ use crate::thresholds::own_causes::{EARLY_MS_MAX, FAILURE_GROWTH_MAX, LATE_MS_MA
 use crate::timeline::{first_step, ratio, total};
 
 impl OwnChange {
+    /// Whether this change accounts for `finding`: it happened at about the onset, and affects the data in
+    /// which the finding was seen. An ingest rule can even explain errors, because dropping the log lines of
+    /// successful requests raises the failed share.
     fn explains(&self, finding: &Finding, observations: &Observations) -> bool {
         let (at_ms, step_ms) = (self.at_ns / 1_000_000, observations.grid.step_ns / 1_000_000);
         let is_then = (at_ms - EARLY_MS_MAX - step_ms..=at_ms + LATE_MS_MAX + step_ms)

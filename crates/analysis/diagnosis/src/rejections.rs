@@ -43,6 +43,10 @@ fn rates(timeline: &Timeline, load: &Load, steps: &Range<usize>) -> [f64; 2] {
     [total(&load.count, steps) - rejected, rejected].map(|count| ratio(count, timeline.seconds_of(steps)))
 }
 
+/// Classifies the 4xx responses of `load` in each episode in which their share rose. They are added to
+/// `failed` if successful requests were lost at the same time. Otherwise those above the usual traffic move
+/// from `count` to `strays`. `earlier` has the accepted and rejected requests per second on an earlier day,
+/// for rejections that began before the data.
 fn divide(timeline: &Timeline, unit: f64, load: &mut Load, earlier: Option<[f64; 2]>) {
     let test = Test::new(Noise::Binomial, &load.rejected, &load.count, REJECTIONS_FACTOR, timeline);
     let (first, mut failed) = (first_step(&load.count), timeline.zeros());
@@ -64,6 +68,8 @@ fn divide(timeline: &Timeline, unit: f64, load: &mut Load, earlier: Option<[f64;
     for (steps, usual) in times {
         let [accepted, rejected] = rates(timeline, load, &steps);
         let lost = usual[0] - accepted;
+        // The loss must be large, be at least half matched by additional rejections, and exceed Poisson
+        // noise.
         let is_failure = lost >= LOST_SHARE_MIN * usual[0]
             && 2.0 * (rejected - usual[1]) >= lost
             && lost * lost * timeline.seconds_of(&steps) > 2.0 * SIGNIFICANCE_STRONG * unit * usual[0];

@@ -1,7 +1,9 @@
 //! Finds causes that the call graph does not lead to: hosts and zones, dependencies named in errors, and errors shared by several services.
 //!
-//! Symptoms with the same cause and time form a suspect. `places`, `named` and `links` run in this order, and each may assign a parent to a
-//! suspect that has none yet. The symptoms of a suspect then get the cause of its root.
+//! Symptoms with the same cause and time form a *suspect* (`gather`), whose *standing* says how likely it is
+//! to be the origin (`assess`). `places`, `named` and `links` then run in this order. Each may attach a
+//! suspect that has no parent yet to the suspect that explains it. Finally, the symptoms of each suspect get
+//! the cause at the root of its tree.
 
 mod links;
 mod named;
@@ -49,6 +51,7 @@ struct Suspect {
     signs: BTreeSet<Kind>,
     /// Whether the suspect logs errors that report the failure of something else.
     has_relayed_errors: bool,
+    /// The index of the suspect that explains this one.
     parent: Option<usize>,
     /// An additional symptom that explains why the suspect is blamed, if its own symptoms do not.
     account: Option<Symptom>,
@@ -100,6 +103,8 @@ impl Period {
         Self { onsets: symptom.strikes.iter().copied().chain([steps.start]).collect(), steps }
     }
 
+    /// Whether two problems happened together: they overlap, and either share most of their time or have
+    /// onsets within `slack` steps of each other.
     fn coincides(&self, other: &Self, slack: usize) -> bool {
         let is_near =
             |onset: &usize| other.onsets.range(onset.saturating_sub(slack)..=onset + slack).next().is_some();
@@ -212,7 +217,8 @@ impl Inquiry<'_> {
         suspect.standing = if is_deployed { standing.max(Standing::Deployed) } else { standing };
     }
 
-    /// Returns the failed share, or the share of the duration that was added. Traffic changes rank below both, with the busiest first.
+    /// Returns the size of a symptom, for breaking ties: the failed share, or the share of the duration that
+    /// was added. Traffic changes get a size from -2 to -1, so they rank below both, with the busiest first.
     fn size_of(&self, symptom: &Symptom) -> f64 {
         let episode = &symptom.episode;
         let Some(load) = load_of(self.system, symptom.subject) else {
@@ -228,6 +234,8 @@ impl Inquiry<'_> {
         }
     }
 
+    /// Whether `symptom` is a surge of the whole system's traffic, which shows in more than three quarters of
+    /// the instrumented services.
     fn is_general_surge(&self, symptom: &Symptom) -> bool {
         let has_grown = |node: &Node, factor: f64| {
             let (usual, rate) = symptom.episode.rates(&node.requests.count);
@@ -279,7 +287,8 @@ impl Inquiry<'_> {
             .rfind(|index| self.suspects[*index].cause == node && self.coincide(*index, other))
     }
 
-    /// The suspect that harms the requests of a node, from about the time at which another suspect began.
+    /// Returns the suspect whose symptoms include failed or slow requests at `node`, and that began at about
+    /// the same time as the suspect `other`.
     fn suspect_behind(&self, node: usize, other: usize) -> Option<usize> {
         let is_harm = |one: &Symptom| {
             one.node == node
@@ -306,7 +315,8 @@ impl Inquiry<'_> {
         index
     }
 
-    /// Makes `parent` the parent of `effect`, unless that closes a cycle.
+    /// Makes `parent` the parent of `effect`, unless `effect` already has a parent or this would close a
+    /// cycle. Returns whether it did.
     fn attach(&mut self, effect: usize, parent: usize) -> bool {
         let is_possible = self.suspects[effect].parent.is_none() && self.root(parent) != effect;
         if is_possible {

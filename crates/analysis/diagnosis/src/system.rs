@@ -1,4 +1,10 @@
-//! The services and the calls between them, as series. Detectors read this, whether it comes from spans or from aggregates.
+//! The model that detectors read: a graph of services (`Node`) and the calls between them (`Edge`), with one
+//! value per time step in each series. It looks the same whether it is built from spans or from aggregated
+//! metrics.
+//!
+//! `System::new` adds the request metrics, logs and measures, assigns roles, adds the calls and spans, and
+//! then resolves proxies, hosts and the addresses in error messages. Nodes and edges are referred to by their
+//! indexes.
 
 mod addresses;
 mod aggregates;
@@ -40,6 +46,7 @@ pub struct Load {
     pub rejected: Series,
     /// The requests of scanners, which were taken out of `count`.
     pub strays: Series,
+    /// The total duration of the requests in each step.
     pub seconds: Series,
     /// Number of requests or calls that took much longer than their operation did at the start of the data. Only spans provide
     /// it.
@@ -157,9 +164,10 @@ pub struct System<'a> {
     pub is_truncated: bool,
     pub observations: &'a Observations,
     pub aliases: Aliases,
-    /// The services that were recognised behind an address that a client calls.
+    /// The service that was recognised behind an address, keyed by the calling node and the address.
     receivers: BTreeMap<(usize, Name), usize>,
     node_ids: BTreeMap<Name, usize>,
+    /// Edge indexes, keyed by client, server and whether the edge is a queue.
     edge_ids: BTreeMap<(usize, usize, bool), usize>,
 }
 
@@ -191,6 +199,8 @@ impl<'a> System<'a> {
         let is_counted = |span: &Span| {
             system.node_id(&span.source.service).is_some_and(|id| system.nodes[id].is_instrumented())
         };
+        // Spans serve only as examples if there are aggregates that count no requests, or that already count
+        // a service of the spans.
         let is_sample = observations
             .aggregates
             .as_ref()
@@ -216,6 +226,8 @@ impl<'a> System<'a> {
         }
     }
 
+    /// Computes the totals of the `WHOLE` node, the busiest service's counts, and the first steps with data
+    /// and with logs.
     fn add_totals(&mut self, observations: &Observations) {
         let mut whole = Node::default();
         whole.requests.count = self.timeline.sum(self.nodes.iter().map(|node| &node.requests.count));

@@ -1,4 +1,4 @@
-//! Conversions between steps and times, and series made safe to compute with.
+//! Conversions between steps and times, and helpers that clean, sum and compare series.
 
 use crate::observations::{Grid, Observations, Series};
 pub use crate::thresholds::time::PRESENT_SECONDS;
@@ -55,6 +55,7 @@ impl Timeline {
         self.steps - self.steps_in(PRESENT_SECONDS)..self.steps
     }
 
+    /// Whether `steps` reach into the last five minutes, or up to the end of the settled steps.
     pub fn is_ongoing(&self, steps: &Range<usize>) -> bool {
         steps.end > self.present().start || steps.end >= self.settled
     }
@@ -104,7 +105,7 @@ pub fn total(series: &[f64], steps: &Range<usize>) -> f64 {
     series.get(steps.clone()).map_or(0.0, |part| part.iter().sum())
 }
 
-/// Whether two times overlap, or are less than `slack` steps apart.
+/// Whether two ranges of steps overlap, or are less than `slack` steps apart.
 pub fn overlap(a: &Range<usize>, b: &Range<usize>, slack: usize) -> bool {
     a.start < b.end + slack && b.start < a.end + slack
 }
@@ -128,7 +129,10 @@ pub fn quantile(values: &mut [f64], share: f64) -> f64 {
     *values.select_nth_unstable_by(rank, f64::total_cmp).1
 }
 
-/// Quantile of values that each have a weight. With weights of 1, it equals [`quantile`].
+/// Returns the quantile of `(value, weight)` pairs. With weights of 1, it equals [`quantile`].
+///
+/// This is quickselect: each round partitions `rest` around its median, and keeps the side that contains the
+/// cumulative weight `rank`.
 pub fn weighted_quantile(values: &mut [(f64, f64)], share: f64) -> f64 {
     let mut rank = share * values.iter().map(|(_, weight)| weight).sum::<f64>();
     let mut rest = values;

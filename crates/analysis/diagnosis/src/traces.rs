@@ -12,6 +12,7 @@ pub struct Traces<'a> {
     pub spans: &'a [Span],
     /// Spans within the grid, without duplicates, ordered by trace.
     pub order: Vec<usize>,
+    /// The step in which each span starts; `usize::MAX` for a span outside the grid.
     pub steps: Vec<usize>,
     pub parents: Vec<Option<usize>>,
     /// An operation id for each span. Spans with the same service and name have the same id.
@@ -22,6 +23,7 @@ pub struct Traces<'a> {
 }
 
 impl<'a> Traces<'a> {
+    /// Links each span within the grid to its parent and its children.
     pub fn new(spans: &'a [Span], timeline: &Timeline) -> Self {
         let steps: Vec<usize> =
             spans.iter().map(|span| timeline.grid.step_of(span.start_ns).unwrap_or(usize::MAX)).collect();
@@ -47,6 +49,9 @@ impl<'a> Traces<'a> {
                 }
             }
         }
+        // A counting sort groups the children by parent. `offsets` now holds the number of children of each
+        // span. The running sum turns that into the end of the span's slice, and filling the slice backwards
+        // leaves its start.
         for index in 1..offsets.len() {
             offsets[index] += offsets[index - 1];
         }
@@ -63,7 +68,7 @@ impl<'a> Traces<'a> {
         &self.children[self.offsets[span]..self.offsets[span + 1]]
     }
 
-    /// The step of one span of a trace; `None` if the observations have none.
+    /// Returns the step of an arbitrary span of the trace; `None` if the trace has no span within the grid.
     pub fn step_of_trace(&self, trace_id: u128) -> Option<usize> {
         let position = self.order.binary_search_by_key(&trace_id, |span| self.spans[*span].trace_id).ok()?;
         Some(self.steps[self.order[position]])
@@ -91,11 +96,14 @@ impl<'a> Traces<'a> {
         let span = &self.spans[index];
         match self.parents[index].map(|parent| &self.spans[parent]) {
             _ if self.is_call(index) => false,
+            // The parent is in another service, so the request enters this service here.
             Some(parent) if parent.source.service != span.source.service => true,
+            // The service calls itself, or consumes its own message.
             Some(parent) => {
                 matches!(span.kind, SpanKind::Server | SpanKind::Consumer)
                     && matches!(parent.kind, SpanKind::Client | SpanKind::Producer)
             }
+            // The span is a root, or its parent was not observed.
             None => span.parent_id == 0 || matches!(span.kind, SpanKind::Server | SpanKind::Consumer),
         }
     }
@@ -104,7 +112,8 @@ impl<'a> Traces<'a> {
         matches!(self.spans[span].kind, SpanKind::Client | SpanKind::Producer)
     }
 
-    /// The number of distinct traces of some spans, divided by the number of the spans.
+    /// Returns the number of distinct traces among `spans`, divided by the number of spans. The result is 1
+    /// if each span belongs to a different trace.
     pub fn independence(&self, spans: impl Iterator<Item = usize>) -> f64 {
         let mut ids: Vec<u128> = spans.map(|span| self.spans[span].trace_id).collect();
         let count = ids.len().max(1) as f64;

@@ -6,10 +6,12 @@ use std::ops::Range;
 
 /// Maximum number of characters quoted from a message.
 const QUOTE_CHARS_MAX: usize = 220;
-/// Hexadecimal digits of a span id, which is the shortest id that is replaced.
+/// Minimum number of hexadecimal digits in a word that `quote_line` replaces with `<id>`. This is the length
+/// of a span id.
 const ID_DIGITS_MIN: usize = 16;
 
-/// A number with two or three significant digits.
+/// Formats a number from 10 upwards without decimals, and a smaller positive one with two significant digits
+/// and at most four decimals: 1234.4 becomes `1234`, and 0.01234 becomes `0.012`.
 pub fn number(value: f64) -> String {
     let decimals =
         if value >= 10.0 || value <= 0.0 { 0 } else { (1.0 - value.log10().floor()).min(4.0) as usize };

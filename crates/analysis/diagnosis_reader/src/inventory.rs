@@ -1,4 +1,11 @@
 //! Lists the streams and metric names in the grid from the indexes, and applies the request's filter.
+//!
+//! `Inventory::read` lists the streams of spans, logs and a few descriptive metrics. From their labels,
+//! `Inventory::new` builds the `Scope`, which tells the other readers whether a stream passes the environment
+//! and namespace filter, and which service it belongs to.
+//!
+//! A service's *plain name* is the one in its labels. Services in different locations can share a plain name
+//! (they are *namesakes*), and their *display names* tell them apart.
 
 mod unknown_counters;
 
@@ -50,12 +57,13 @@ pub struct Inventory {
     pub scope: Arc<Scope>,
     /// The streams of spans in the scope; `None` if their list exceeds a limit.
     pub spans: Option<Arc<Vec<StreamStats>>>,
-    /// The streams of lines in the scope.
+    /// The log streams in the scope.
     pub lines: Arc<Vec<StreamStats>>,
     /// Stored names of metrics by their [`stem`].
     pub metrics: BTreeMap<String, String>,
-    /// The meanings of all integrations, and the names of their metrics as they are written.
+    /// The metric definitions of all integrations, merged.
     pub meanings: Arc<Meanings>,
+    /// The metric names as the integrations write them, which may differ from the stored names.
     pub named_metrics: BTreeSet<String>,
     /// Counters and histograms that no integration defines, but that look like request metrics.
     pub unknown_counters: Vec<Requests>,
@@ -66,7 +74,8 @@ pub struct Inventory {
     pub namespaces: Vec<String>,
 }
 
-/// The filter of a request, and the services of streams and pods. A diagnosis knows services by their display names.
+/// The filter of a request, and the mapping from streams and pods to services. A diagnosis identifies
+/// services by their display names.
 #[derive(Default)]
 pub struct Scope {
     conditions: Vec<Condition>,
@@ -88,6 +97,7 @@ pub struct Scope {
 struct Condition {
     parts: &'static [PlacePart],
     value: String,
+    /// Services that were seen with the required value.
     services: HashSet<String>,
     /// Services that were seen with another value.
     other_services: HashSet<String>,
@@ -102,6 +112,8 @@ impl Condition {
         values.map(|value| value == self.value).reduce(|a, b| a || b)
     }
 
+    /// Records whether the service and the instances of a stream have the required value, so that `admits`
+    /// can judge their streams that lack the label.
     fn learn(&mut self, labels: LabelsRef<'_>) {
         let Some(is_met) = self.test(labels) else { return };
         let services = if is_met { &mut self.services } else { &mut self.other_services };
@@ -170,7 +182,9 @@ impl Scope {
         DatabaseNames::new(databases, &self.logging.iter().map(String::as_str).collect(), &callers)
     }
 
-    /// The display name of the service `name` that `caller` calls. A database may run in another namespace than its clients.
+    /// Returns the display name of the service `name` that `caller` calls. If no service of that name is in
+    /// the caller's location, only the caller's cluster and environment are compared, because a database may
+    /// run in another namespace than its clients.
     pub fn display_name_near<'a>(&'a self, name: &'a str, caller: &str) -> &'a str {
         let Some(namesakes) = self.services.namesakes(name) else { return name };
         let own = self.services.identity(caller).place;
@@ -191,6 +205,8 @@ impl Scope {
     ) -> &'a str {
         let Some(namesakes) = self.services.namesakes(name) else { return name };
         let place = place();
+        // Returns the location of the one admitted namesake that does not contradict `place` and whose
+        // instances pass `is_chosen`; `None` if there are none or several.
         let only = |is_chosen: &dyn Fn(&HashSet<String>) -> bool| {
             let admitted = self.admitted_namesakes.get(name)?.iter();
             let mut chosen =
@@ -204,8 +220,9 @@ impl Scope {
         namesakes.display_name(service.unwrap_or(&place))
     }
 
-    /// Whether a series of the service with the plain name `name` also counts what happens outside the filter, or in other services
-    /// of that name.
+    /// Whether a series of the service with the plain name `name` may also count requests from outside the
+    /// filter, or from other services of that name. That is the case if it names no instance, and its labels
+    /// do not say which location it covers.
     pub fn is_mixed(&self, labels: LabelsRef<'_>, name: &str) -> bool {
         let is_mixed = |one: &Condition| one.test(labels).is_none() && one.other_services.contains(name);
         let fits_several =
@@ -252,7 +269,11 @@ impl Scope {
         self.known_service_of_pod(pod).unwrap_or_else(|| instances::workload(pod))
     }
 
-    /// Matchers that select all of `streams` and few others, so that the store can skip the rest.
+    /// Returns matchers that select all of `streams` and few others, so that the store can skip the rest.
+    ///
+    /// There is one matcher for each label that names the service or that the filter compares, and for each
+    /// location label if a service name is shared. It lists every value that the label has in `streams`,
+    /// including the empty value if a stream lacks the label.
     pub fn matchers<'a>(
         &self,
         streams: impl Iterator<Item = &'a StreamStats> + Clone,
@@ -344,6 +365,9 @@ impl Inventory {
             .then(|| Selector { name: name.clone(), conditions: selector.conditions.clone() })
     }
 
+    /// Builds the scope from the labels of all `streams`, and then drops the streams that the filter
+    /// excludes. `names` are the metric names, and `choices` are the environments and the namespaces found so
+    /// far.
     fn new(
         mut scope: Scope,
         mut streams: PerSignal<Option<Vec<StreamStats>>>,

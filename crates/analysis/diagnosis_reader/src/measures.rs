@@ -1,4 +1,12 @@
-//! Measures of hosts, pods, programs and queues.
+//! Reads the measures of hosts, pods, programs and queues, such as CPU usage, restarts and queue lag.
+//!
+//! - `plans` resolves each measure that an integration defines to stored metrics, and adds a few unknown
+//!   gauges whose names suggest load.
+//! - `read_plan` reads the one or two metrics of a plan.
+//! - `Plan::subjects` groups their series by *subject*: the host, pod, container, process or object that is
+//!   measured.
+//! - `Plan::values` sums each group and applies the formula, for example used / limit.
+//! - `Plan::query` writes the PromQL that shows the measure.
 
 mod hosts;
 
@@ -21,13 +29,13 @@ use model::{Labels, LabelsRef, MatchOp, Matcher};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-/// Maximum number of measures of one meaning. The highest and the most variable measures are kept.
+/// Maximum number of measures from one plan. The highest and the most variable measures are kept.
 const MEASURES_MAX: usize = 1_000;
 /// Maximum number of series of one metric on an earlier day.
 const EARLIER_SERIES_MAX: usize = 10_000;
 /// Maximum number of gauges that are chosen by their name.
 const GUESSED_MAX: usize = 8;
-/// Meanings that are read at the same time.
+/// Number of plans that are read concurrently.
 const CONCURRENT_READS: usize = 3;
 /// Time for which a sample remains the value of its series when series with different sample times are combined.
 const HELD_NS: i64 = 2 * MINUTE_NS;
@@ -44,7 +52,9 @@ type Members<'a> = Vec<&'a (Labels, Series)>;
 struct Plan {
     meaning: meanings::Measure,
     kind: MeasureKind,
+    /// The metric that is measured.
     own: Selector,
+    /// The second operand of the formula, such as a limit.
     other: Option<Selector>,
 }
 
@@ -223,6 +233,8 @@ impl Plan {
         (measures, count)
     }
 
+    /// Groups the series of `metric` that pass the filter by subject. In the keys, the service is a display
+    /// name.
     fn subjects<'a>(&self, setting: &'a Setting, metric: &'a Metric) -> BTreeMap<Key<'a>, Members<'a>> {
         let (scope, is_of_hosts) = (&*setting.scope, self.meaning.subject == Subject::Host);
         let of_hosts = metric.series.iter().filter(|_| is_of_hosts).map(|(labels, _)| labels.as_ref());
@@ -248,6 +260,8 @@ impl Plan {
         subjects
     }
 
+    /// Returns the subject of a series, with the plain name of its service; `None` if the series should be
+    /// ignored.
     fn key<'a>(&self, scope: &'a Scope, labels: LabelsRef<'a>) -> Option<Key<'a>> {
         let detail = value_of(labels, &self.meaning.details).unwrap_or_default();
         let process = instances::instance(labels).or_else(|| first_value(labels, &HOST)).unwrap_or_default();
@@ -285,7 +299,8 @@ impl Plan {
         (!service.is_empty() || !instance.is_empty()).then_some([service, instance, container, detail])
     }
 
-    /// Returns `None` if the subject has no values worth reporting.
+    /// Sums the series of one subject and applies the formula. `others` are the subject's series of the
+    /// second operand. Returns `None` if the subject has no values worth reporting.
     fn values(
         &self,
         setting: &Setting,
@@ -321,7 +336,8 @@ impl Plan {
             {
                 return None;
             }
-            // Many exporters have such a series only while something is wrong.
+            // Many exporters publish a fault series only while something is wrong, so a gap means 0 once
+            // scraping has begun.
             MeasureKind::Faults => {
                 values
                     .iter_mut()
@@ -337,6 +353,7 @@ impl Plan {
     /// Returns PromQL for the subject of `members`; `labels` belong to the first member. If the service
     /// shares its name (`is_shared`), the query also matches its location.
     fn query(&self, labels: LabelsRef<'_>, members: &Members<'_>, is_shared: bool) -> Query {
+        // Each inner list holds alternative names of one label. The first name that the series has is used.
         let identifying: &[&[&str]] = match self.meaning.subject {
             Subject::Host => &[&HOST],
             Subject::Pod | Subject::Container if first_value(labels, &POD).is_some() => &[&POD, &CONTAINER],
@@ -352,6 +369,8 @@ impl Plan {
         let pairs = pairs.chain(written.into_iter().filter_map(|names| pair_of(labels, names)));
         let places = place_label_names().filter(|_| is_shared).filter_map(|name| service::pair(labels, name));
         let pairs: BTreeSet<(&str, &str)> = pairs.chain(places).collect();
+        // If the members differ in a label, the query only requires the label to be present. For objects it
+        // lists the values.
         let condition = |(name, _): (&str, &str)| {
             let values: BTreeSet<String> =
                 members.iter().map(|(all, _)| all.get(name).unwrap_or_default().to_owned()).collect();
@@ -391,7 +410,8 @@ fn value_of<'a>(labels: LabelsRef<'a>, names: &[String]) -> Option<&'a str> {
     pair_of(labels, names).map(|(_, value)| value)
 }
 
-/// The sum of series. With `holds`, a value lasts until the next one, for at most [`HELD_NS`].
+/// Sums the series step by step. With `holds`, a gap is filled with the series' previous value, for at most
+/// [`HELD_NS`].
 fn sum(grid: Grid, members: &Members<'_>, holds: bool) -> Series {
     let held_steps = if holds { (HELD_NS / grid.step_ns) as usize } else { 0 };
     let mut sums = vec![f64::NAN; grid.steps];

@@ -2,6 +2,11 @@
 //!
 //! PromQL would hold all samples at once, and its `increase` needs windows of several samples, which blur the
 //! start of a failure.
+//!
+//! `Reducer` keeps a `Partial` for each series. `Partial::add_run` adds the samples of one run to their
+//! steps, and `Partial::finish` adds the increases between runs and corrects both ends of a counter. An
+//! increase is split by time: if a counter grows by 30 between two samples, and a third of that interval lies
+//! in one step, that step gets 10.
 
 mod native;
 
@@ -57,13 +62,14 @@ pub struct Metric {
 /// Unix nanoseconds and value.
 type Point = (i64, f64);
 
+/// The state of one series while its runs are being read.
 struct Partial {
     values: Series,
     /// Number of samples in each step. Only gauges use it.
     counts: Vec<u32>,
     /// First and last sample of each run. Runs come in any order, so the increases between them are added at the end.
     ends: Vec<(Point, Point)>,
-    /// The two newest samples.
+    /// The two newest samples, the older one first.
     newest: [Option<Point>; 2],
 }
 
@@ -72,6 +78,7 @@ struct Reducer {
     reading: Reading,
     /// Set if native histograms are read instead of floats.
     part: Option<HistogramPart>,
+    /// Keyed by the tenant's index and the labels of the series.
     series: HashMap<(usize, Labels), Partial>,
     series_max: usize,
     samples: usize,
@@ -224,16 +231,20 @@ impl Partial {
         }
     }
 
-    /// `target_start_ns` is the earliest sample time among all series with the same job and instance.
+    /// Returns the final value of each step. `target_start_ns` is the earliest sample time among all series
+    /// with the same job and instance.
     fn finish(mut self, grid: Grid, reading: Reading, target_start_ns: i64, now_ns: i64) -> Series {
         let ends = std::mem::take(&mut self.ends);
         ends.windows(2).for_each(|pair| self.add_increase(grid, reading, pair[0].1, pair[1].0));
+        // The first and the last sample of the series.
         let life = ends.first().map(|(first, _)| *first).zip(self.newest[1]);
         match (reading, life) {
             (Reading::Gauge, _) => {
                 self.values.iter_mut().zip(&self.counts).for_each(|(sum, count)| *sum /= f64::from(*count));
             }
             (Reading::Rate, _) => {
+                // The divisor is the part of each step that lies between the first and the last sample. Steps
+                // outside get 0 / 0, which is NaN.
                 let mut seconds = grid::zeros(grid);
                 if let Some(((first_ns, _), (last_ns, _))) = life {
                     spread(grid, &mut seconds, (first_ns, last_ns), (last_ns - first_ns) as f64 / 1e9);

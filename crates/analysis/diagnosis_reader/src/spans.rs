@@ -1,4 +1,11 @@
 //! Decides how requests are read: from all spans, or from span metrics and a sample of traces.
+//!
+//! `read_grid` uses the first of these ways that works:
+//!
+//! - Read all spans, if they fit in memory and the range is short enough.
+//! - Read one in N traces, if span metrics do not cover the range and N is at most `THINNING_MAX`.
+//! - Take the counts from metrics, and read sample traces as examples. A note says if the metrics are
+//!   incomplete.
 
 mod collector;
 pub mod earlier;
@@ -19,7 +26,7 @@ use std::collections::BTreeMap;
 const SPANS_MAX: usize = 300_000;
 /// Maximum thinning factor when sampling by trace id: spans scanned per span kept.
 const THINNING_MAX: f64 = 10.0;
-/// Share of the spans that span metrics may lack.
+/// Share of the spans that may lie outside the time that span metrics cover.
 const UNCOUNTED_SHARE_MAX: f64 = 0.2;
 
 #[derive(Default)]
@@ -144,6 +151,8 @@ async fn read_grid(
     Ok(Traffic { collected, is_sample: true, aggregates, instances })
 }
 
+/// Estimates the spans in the scope from the index. Returns `None` if the inventory could not list their
+/// streams.
 async fn streams(context: &Context<'_>, inventory: &Inventory) -> Result<Option<Streams>> {
     let Some(streams) = inventory.spans.clone() else { return Ok(None) };
     let (grid, scope) = (context.grid, inventory.scope.clone());
@@ -164,6 +173,9 @@ fn covers(grid: Grid, requests: &[Requests], rows: &[f64]) -> bool {
     let first = requests.iter().filter_map(|one| one.count.iter().position(|count| *count > 0.0)).min();
     let last = requests.iter().filter_map(|one| one.count.iter().rposition(|count| *count > 0.0)).max();
     let Some((first, last)) = first.zip(last) else { return false };
+    // The spans more than a minute before the first counted request, and more than a minute after the last,
+    // are uncounted. The former are compared with all spans, and the latter with the average for that many
+    // steps.
     let delay = (MINUTE_NS / grid.step_ns) as usize;
     let (before, after) =
         (&rows[..first.saturating_sub(delay)], rows.get(last + 1 + delay..).unwrap_or_default());

@@ -1,9 +1,14 @@
 //! Sorts log lines and span events into groups, with bounded work and memory.
 //!
-//! Every service has a share of its own, so that a flood in one service hides no error of another. Within a service, repetitions
-//! are recognised without parsing them, so that a flood of one error hides no rare one.
+//! `Collector::add_run` turns each log line or exception event into a `Report`, `classify` finds its group,
+//! and `record` counts it. `Pairing` makes sure that an exception which is both logged and recorded in a span
+//! counts once.
 //!
-//! Rows are first grouped by the place that their own stream states, which depends on no other data and so can be cached.
+//! Every service has a share of its own, so that a flood in one service hides no error of another. Within a
+//! service, repetitions are recognised without parsing them, so that a flood of one error hides no rare one.
+//!
+//! Rows are first grouped by the location (`Place`) in their own stream's labels. That depends on no other
+//! data, so the result can be cached. Groups of the same service are joined afterwards.
 
 mod classify;
 mod join;
@@ -80,6 +85,8 @@ struct Origin<'a> {
     place_hash: u64,
     /// A hash of `service`.
     key: u64,
+    /// Whether the stream's own labels match the location filters. It is false if a filtered label is
+    /// missing.
     is_selected: bool,
     context: Context<'a>,
 }
@@ -89,7 +96,8 @@ struct Report<'a> {
     origin: &'a Origin<'a>,
     signal: Signal,
     ts_ns: i64,
-    /// The inputs that decide the group: the type, the custom fingerprint, and the texts that are parsed.
+    /// The inputs that decide the group: the exception type, the custom fingerprint, the message, the stack
+    /// trace and the log line. An event has no line.
     texts: [&'a str; 5],
     evidence: Evidence,
     /// Parses the report. Returns `None` if it is not an error.
@@ -161,13 +169,14 @@ pub struct Collector {
     total: Usage,
     users: usize,
     has_events: bool,
-    /// The group of each text that was parsed, by its shape.
+    /// The result of parsing each report, by the hash of its shape. `None` means that it is not an error.
     shapes: HashMap<u64, Option<Class>>,
     pairing: Pairing,
     memory: Lease,
 }
 
 impl Collector {
+    /// `detailed` is the error whose groups keep examples, if any.
     pub fn new(request: &Request, marks: &Marks, detailed: Option<u64>, memory: Lease) -> Self {
         let merges = Merges::of(marks);
         let merged = detailed.map(|number| merges.set_of(number)).unwrap_or_default();
@@ -312,6 +321,7 @@ impl Collector {
             };
             self.add_rows(signal, &origin, run.rows, has_no_level)?;
         }
+        // Until the groups are joined, records the sources that had errors or that the filters exclude.
         if self.services.is_none() && (is_selected == Some(false) || self.total.occurrences > occurrences) {
             self.add_source(source);
         }
@@ -445,6 +455,7 @@ impl Collector {
         }
     }
 
+    /// Notes an occurrence before the range in its group and its former groups, without counting it.
     fn see(&mut self, Class { number, formers }: Class, ts_ns: i64, context: &Context<'_>) {
         for former in formers.into_iter().flatten() {
             self.former_groups.see(former, ts_ns);
@@ -454,6 +465,8 @@ impl Collector {
         }
     }
 
+    /// Adds the user, the trace and the search match of `report` to the group `number`. The occurrence itself
+    /// is counted only if `is_counted`.
     fn record(&mut self, number: u64, report: &Report<'_>, context: &Context<'_>, is_counted: bool) {
         let Some(group) = self.groups.get_mut(&number) else { return };
         if is_counted {

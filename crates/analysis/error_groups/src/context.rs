@@ -38,6 +38,8 @@ pub struct Context<'a> {
 impl<'a> Context<'a> {
     /// Fills the unknown values from labels, metadata or attributes.
     pub fn or_pairs(self, pairs: &mut dyn Iterator<Item = (&'a str, &'a str)>) -> Self {
+        // Each field holds the precedence of its best name so far, and its value. A lower rank wins, so 0
+        // protects a known value and `usize::MAX` accepts any name.
         let mut found = [self.user, self.version, self.instance, self.trace]
             .map(|value| (if value.is_empty() { usize::MAX } else { 0 }, value));
         let mut buffer = [0; NAME_BYTES_MAX];
@@ -80,8 +82,8 @@ impl<'a> Context<'a> {
 }
 
 impl Request {
-    /// Returns the location filters, each with the parts that may hold its value. A stream is excluded only if its first part has a
-    /// different value.
+    /// Returns the active location filters, each with the location parts that may hold its value. Any of the
+    /// parts can match, but only a different value in the first part excludes a stream.
     fn place_filters(&self) -> impl Iterator<Item = (&'static [PlacePart], &str)> {
         let filters: [(&'static [PlacePart], &str); 3] = [
             (&[PlacePart::Environment], &self.environment),
@@ -121,6 +123,8 @@ fn values_of(labels: &Labels, part: PlacePart) -> impl Iterator<Item = &str> {
     })
 }
 
+/// Writes the letters and digits of `name` to `buffer` in lower case, without the resource prefix. For
+/// example, `user_id` and `userId` both become `userid`.
 fn normalise<'b>(name: &str, buffer: &'b mut [u8; NAME_BYTES_MAX]) -> &'b [u8] {
     let letters = name.strip_prefix(RESOURCE).unwrap_or(name).bytes().filter(u8::is_ascii_alphanumeric);
     let length =
@@ -135,10 +139,12 @@ fn pairs_in(line: &str) -> impl Iterator<Item = (&str, &str)> {
         let is_name = |byte: &u8| byte.is_ascii_alphanumeric() || b"_.-".contains(byte);
         let name =
             &before[before.len() - before.bytes().rev().take(NAME_BYTES_MAX).take_while(is_name).count()..];
-        // In a sentence such as "cannot load user: timeout", a colon does not introduce a value.
+        // A colon introduces a value only after a quoted name or a name that ends in `ID` or `Id`. In a
+        // sentence such as "cannot load user: timeout", it does not.
         let is_pair = separator == "=" || before.len() < at || name.ends_with("ID") || name.ends_with("Id");
         let rest = cut(&line[at + 1..], VALUE_BYTES_MAX);
         let rest = if separator == ":" { rest.trim_start() } else { rest };
+        // Reads `"user":{"id":17}` as the user 17.
         let rest = rest.strip_prefix("{\"id\":").unwrap_or(rest);
         let value = match rest.strip_prefix('"') {
             Some(quoted) => quoted.split('"').next(),

@@ -1,4 +1,8 @@
 //! The state of one group while its occurrences are read, in any order.
+//!
+//! A *report* is a log line or a span event, and several reports may describe one *occurrence*. A *former
+//! group* is the group that an earlier release's fingerprint gives an occurrence. A *return* is an occurrence
+//! after a user has resolved the group, which makes it regressed.
 
 use crate::answer::{Detail, Group, Histogram, Occurrence, Query, State, VersionCount};
 use crate::context::Context;
@@ -32,8 +36,11 @@ pub struct Sighting {
 }
 
 impl Sighting {
-    /// Notes an occurrence at `ts_ns`, which replaces the stored time if `is_beyond` is set. Two reports within a second share their
-    /// version: they may describe one exception, and reports before the range are not paired.
+    /// Notes an occurrence at `ts_ns`. `is_beyond` says that it is a new earliest or latest one, and replaces
+    /// the stored time.
+    ///
+    /// If the two times are within a second, a missing version is taken from the other report. Both may
+    /// describe one exception, and reports before the range are not paired.
     fn see(&mut self, ts_ns: i64, version: &str, is_beyond: bool) {
         let is_near = self.ts_ns.abs_diff(ts_ns) <= SECOND_NS.unsigned_abs();
         let keeps_version =
@@ -56,7 +63,7 @@ struct ExampleTrace {
     id: TraceId,
 }
 
-/// The parts that only the detail of a group needs.
+/// The examples that only the detail view of a group needs.
 #[derive(Clone, Default)]
 pub struct Examples {
     /// The newest exception that was parsed, with its time.
@@ -124,8 +131,8 @@ impl Examples {
     }
 }
 
-/// The counts and examples of a group. Before [`crate::collector::Collector::join`], a group has no mark, and has only the rows
-/// of streams that state the same place.
+/// The counts and examples of a group. Before [`crate::collector::Collector::join`], a group has no mark, and
+/// covers only streams with the same location labels.
 #[derive(Clone)]
 pub struct GroupStats {
     pub id: String,
@@ -261,6 +268,7 @@ impl GroupStats {
         for ts_ns in other.returns_ns.values().flatten() {
             self.note_return(*ts_ns);
         }
+        // A group without occurrences has `first` at `i64::MAX` and `last` at `i64::MIN`.
         let was_seen = other.first.ts_ns <= other.last.ts_ns;
         if was_seen {
             self.see(other.first.ts_ns, &other.first.version);
@@ -387,6 +395,7 @@ impl GroupStats {
         self.may_share_service(event) && (has_same_type || self.quotes_message_of(event))
     }
 
+    /// Whether the message pattern of this log line's group includes that of `event`.
     fn quotes_message_of(&self, event: &Self) -> bool {
         if event.pattern.is_empty() {
             return false;

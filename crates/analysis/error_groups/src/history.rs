@@ -1,4 +1,8 @@
 //! Reads the time before a range, to find out when the errors in the range began.
+//!
+//! `Reader::look_back` scans backwards in growing steps, until it has covered a week or run out of time or
+//! bytes. For the groups with no earlier occurrence, it then checks that the service had data before the
+//! error began. Only those count as new.
 
 use crate::Reader;
 use crate::collector::{Collector, LookBack};
@@ -100,6 +104,7 @@ impl Reader {
             };
             let bytes = scope.stats.head_bytes.load(Ordering::Relaxed)
                 + scope.stats.block_bytes.load(Ordering::Relaxed);
+            // The deadline is set here, so that it applies from the second step on.
             scope.deadline_ns = began_ns.saturating_add(patience_ns);
             if bytes > SCANNED_BYTES_MAX.min(bytes_max / 2) {
                 break;
@@ -128,6 +133,8 @@ impl Reader {
         Ok((collector, history))
     }
 
+    /// Records in `history` the time of each service's oldest data in `range`, from the stream statistics
+    /// alone.
     async fn find_oldest_data(
         &self,
         history: &mut History,

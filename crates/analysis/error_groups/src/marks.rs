@@ -1,4 +1,13 @@
-//! The marks that users have given to errors and findings, in the documents `marks/<tenant>/errors` and `marks/<tenant>/findings`.
+//! The marks that users have given to errors and findings, in the documents `marks/<tenant>/errors` and
+//! `marks/<tenant>/findings`.
+//!
+//! One error has several ids: for all locations, for single locations, for merged groups, and from the
+//! fingerprints of earlier releases (*former* ids). The newest mark on any of them decides its state
+//! (`of_error`). Reopening an error therefore usually stores a *neutral* mark, which overrides the older
+//! ones.
+//!
+//! `MarkStore` caches each document by version. Every change reads the document, edits it and replaces it
+//! only if the version is unchanged.
 
 use crate::id::{self, Aliases};
 use base::unit::MS_NS;
@@ -75,7 +84,7 @@ fn newest_former<'a>(marks: &'a Marks, aliases: &Aliases) -> Option<&'a Mark> {
     former.max_by_key(|mark| (mark.time_ms, mark.state == MarkState::Expected))
 }
 
-/// The newest mark of the error with `aliases`, if only a former id has it.
+/// Returns the newest mark on a former id of the error, if it is newer than every mark on a current id.
 pub(crate) fn inherited<'a>(marks: &'a Marks, aliases: &Aliases) -> Option<&'a Mark> {
     let newest = newest_former(marks, aliases)?;
     aliases.current().filter_map(|id| marks.get(id)).all(|own| own.time_ms < newest.time_ms).then_some(newest)
@@ -92,9 +101,12 @@ pub(crate) fn resolutions_ms(marks: &Marks, number: u64) -> impl Iterator<Item =
     related.filter(|mark| mark.state == MarkState::Resolved).map(|mark| mark.time_ms)
 }
 
-/// Reopens the error `id`. Any other resolved or ignored mark may belong to a former or merged id of the same group. If there is
-/// such a mark, `id` gets a newer, neutral mark that overrides it. It always gets one in the marks of a team, because a member of
-/// several teams reads them together with those of the other teams.
+/// Reopens the error `id`.
+///
+/// Any other resolved or ignored mark may belong to a former or merged id of the same group, so `id` gets a
+/// newer, neutral mark that overrides it. In a team's marks it always gets one, because a member of several
+/// teams reads the marks of all of them together. Otherwise nothing is left to override, and the neutral
+/// marks of all errors are removed.
 fn reopen(marks: &mut Marks, id: &str, time_ms: i64, is_of_team: bool) {
     marks.remove(id);
     if is_of_team || marks.values().any(|mark| mark.state != MarkState::Expected) {
@@ -130,11 +142,11 @@ pub struct MarkStore {
     pub(crate) clock: Clock,
     /// The start time of this process. It is used as the upgrade time until one is stored.
     started_ms: i64,
-    /// The version of each document that was read or written last.
+    /// The version of each document that was last read or written, by document name.
     cache: Arc<Mutex<HashMap<String, CacheEntry>>>,
     /// The document versions from the follower's latest listing; `None` before the first listing.
     followed: Arc<Mutex<Option<Versions>>>,
-    /// The suffix of the document names.
+    /// The suffix of the document names: `-<team id>` for a team, and otherwise empty.
     suffix: String,
 }
 
@@ -244,7 +256,8 @@ impl MarkStore {
         })
     }
 
-    /// Removes the mark of `id`, if it has one. An error is then unresolved, whichever other ids of it have marks.
+    /// Removes the mark of `id`, if it has one. An error is then unresolved, even if its other ids have
+    /// marks.
     ///
     /// # Errors
     /// [`base::ErrorKind::Invalid`] for a wrong id, and the errors of [`MarkStore::list`].
@@ -312,6 +325,8 @@ impl MarkStore {
         self.documents.change(&name, |turn| self.try_change(turn, tenant, subject, &name, edit)).await
     }
 
+    /// Makes one attempt to apply `edit` within the quotas. Returns `None` if the document was not replaced,
+    /// and the attempt must be repeated.
     async fn try_change(
         &self,
         turn: Turn<'_>,

@@ -1,4 +1,9 @@
-//! Recognises that a span event reports an exception that is counted already.
+//! Recognises that a span event reports an exception that is already counted.
+//!
+//! One exception is often reported several times: in a log line, and by each span that it propagates through.
+//! `Pairing::add_event` links an event to nearby events of the same trace whose spans nest with its own, and
+//! they share one `Tally`. `Pairing::take_line` finds the log line of an event, and removes it so that no
+//! other event can claim it.
 
 use crate::context::Context;
 use base::unit::{MS_NS, SECOND_NS};
@@ -187,8 +192,10 @@ impl Pairing {
         }
     }
 
-    /// Adds an event. Returns the slot of its occurrence for [`Pairing::update`], and the tally of that occurrence if the
-    /// exception was recorded before, by the same span or by one that nests with it. Otherwise the slot has `own`.
+    /// Adds an event. Returns the slot of its occurrence for [`Pairing::update`], and the existing tally if
+    /// the same span or one that nests with it has already recorded the exception.
+    ///
+    /// A new occurrence gets `own` as its tally. Its slot is `None` if the table is full.
     pub fn add_event(
         &mut self,
         keys: &EventKeys,
@@ -232,9 +239,12 @@ impl Pairing {
         earlier.chain(later).map(|(_, event)| event).collect()
     }
 
-    /// Claims the log line that belongs to an event. A line from the same trace is preferred, if its group is
-    /// the same or `is_similar`. Otherwise a line without a trace is taken, from the same group or from one
-    /// of the `twins`, which are the same error with other labels.
+    /// Claims the log line that belongs to an event. `twins` are the groups of the same error with other
+    /// labels. The order of preference is:
+    ///
+    /// - a line of the same trace in `group` or a twin;
+    /// - a line of the same trace in a group for which `is_similar` is true;
+    /// - the nearest line without a trace in `group` or a twin, within `UNTRACED_NS`.
     pub fn take_line(
         &mut self,
         trace: TraceId,

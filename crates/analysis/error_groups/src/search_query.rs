@@ -66,6 +66,8 @@ pub fn of_line(service: &str, exception: &Exception, line: &str, metadata: Label
     let attributes = ErrorAttributes::new(metadata.iter());
     let error = attributes.error.0;
     let reasons = database_literals(exception);
+    // A part that is in the error's metadata becomes a label filter, which is collected in `filters`. A part
+    // that is in the line becomes a line filter, which goes directly into `text`.
     for part in parts.into_iter().chain(reasons.iter().map(String::as_str)).filter(|part| !part.is_empty()) {
         let names = [attributes.kind.0, error, attributes.stack_trace.0];
         match names
@@ -93,7 +95,7 @@ pub fn of_line(service: &str, exception: &Exception, line: &str, metadata: Label
     Query { language: "logql", text: text + &filters }
 }
 
-/// `kind` and `message` are the attributes of the event.
+/// Builds the TraceQL query for an exception event. `kind` and `message` are the attributes of the event.
 pub fn of_event(service: &str, exception: &Exception, kind: &str, message: &str) -> Query {
     let mut text = opening(Signal::Span, service);
     let (function, literal) = (own_function(exception), longest_literal(message));
@@ -113,6 +115,7 @@ pub fn of_event(service: &str, exception: &Exception, kind: &str, message: &str)
     Query { language: "traceql", text: text + "}" }
 }
 
+/// Returns the function of the top frame without trailing digits; empty if that frame is library code.
 fn own_function(exception: &Exception) -> &str {
     let function =
         exception.top_frame().filter(|frame| !frame.is_library).map_or("", |frame| &frame.function);
@@ -120,13 +123,15 @@ fn own_function(exception: &Exception) -> &str {
     function.trim_end_matches(|c: char| c.is_ascii_digit())
 }
 
+/// Returns the longest constant part of `message` between its variable values, cut to `LITERAL_BYTES_MAX`.
 fn longest_literal(message: &str) -> String {
     let pattern = pattern_of(message);
     let longest = pattern.split(PLACEHOLDER).map(str::trim).max_by_key(|piece| piece.len());
     cut(longest.unwrap_or(""), LITERAL_BYTES_MAX).to_owned()
 }
 
-/// The end of a database's message without its values. The errors of one driver share their frames and their first words.
+/// Returns the last constant parts of a database message. They tell the errors of one driver apart, which
+/// share their frames and their first words.
 fn database_literals(exception: &Exception) -> Vec<String> {
     let pattern = exception.database_pattern().unwrap_or_default();
     let pieces =

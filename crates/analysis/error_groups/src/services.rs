@@ -29,7 +29,7 @@ impl Source {
         }
     }
 
-    /// Approximate memory, also in a B-tree.
+    /// Returns the approximate memory of the source, including its overhead as an entry of a B-tree.
     pub fn held_bytes(&self) -> usize {
         let of_label =
             |(label, value): &(String, String)| 2 * size_of::<String>() + label.len() + value.len();
@@ -50,7 +50,7 @@ pub fn text_bytes(service: &ServiceId) -> usize {
 /// A label with the values that it may have. An empty value stands for a missing label.
 pub type Condition<'a> = (&'a str, BTreeSet<&'a str>);
 
-/// The sources that belong together.
+/// One service, which may consist of several sources.
 pub struct Service {
     pub id: ServiceId,
     /// The name, plus the parts of the place that distinguish the service from others with the same name.
@@ -97,7 +97,7 @@ impl Namesakes {
     }
 }
 
-/// `place`, and all places that lack some of its parts.
+/// Returns every place made of a subset of the parts of `place`, from the empty place to `place` itself.
 fn reductions(place: &Place) -> impl Iterator<Item = Place> {
     let mut all = vec![Place::default()];
     for (part, value) in place.parts() {

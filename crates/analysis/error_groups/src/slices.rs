@@ -1,5 +1,10 @@
-//! Reads a long range with a lot of data in slices of hours and days, newest first. Unchanged slices come from the cache
-//! (`docs/internals/design/errors.md`).
+//! Reads a long range with a lot of data in slices of hours and days, newest first. Unchanged slices come
+//! from the cache (`docs/internals/design/errors.md`).
+//!
+//! `Slices::read` divides the range, and gets a `Summary` of each part from the cache (`cached`) or the
+//! stores (`read_slice`). A day with too much data is built from its hours. `keep` caches a summary under the
+//! *revision* of its rows, which changes when they do. If time runs out, the older slices are left out, and a
+//! repeated request gets further because it finds the newer ones in the cache.
 
 mod examples;
 
@@ -14,7 +19,8 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// Lengths of the ranges that may be sliced. Shorter ones are read at once. The upper bound keeps the number of slices finite without `max_query_length`.
+/// Lengths of the ranges that may be sliced. Shorter ones are read in one piece. The upper bound limits the
+/// number of slices even if `max_query_length` is not set.
 const SLICED_NS: std::ops::RangeInclusive<i64> = 2 * HOUR_NS + 1..=3650 * DAY_NS;
 /// The shortest range that is sliced into days. Its histogram has steps of whole hours.
 const DAYS_NS_MIN: i64 = 60 * HOUR_NS;
@@ -92,7 +98,8 @@ impl<'a> Slices<'a> {
         if dependencies.bytes(range) <= reader.slice_bytes_max() {
             return Ok(None);
         }
-        // The border is aligned. If it moved with each request, the slice that contains it could never be reused from the cache.
+        // Rounds the time from which spans are read up to a whole day or hour. If it moved with each request,
+        // the slice that contains it could never be reused from the cache.
         let spans_ns = range.end_ns.saturating_sub(scope.spans_since_ns);
         let unit_ns = [DAY_NS, HOUR_NS].into_iter().find(|unit_ns| spans_ns >= 4 * unit_ns).unwrap_or(1);
         let spans_since_ns = match scope.spans_since_ns {
@@ -153,7 +160,7 @@ impl<'a> Slices<'a> {
             return Ok(None);
         }
         let scan = Box::pin(self.scan(slice));
-        // An answer without its newest slice would be worthless.
+        // The newest slice has no timeout, because an answer without it would be worthless.
         let collector = if self.covered_since_ns == self.range.end_ns {
             Some(scan.await?)
         } else {
@@ -191,6 +198,7 @@ impl<'a> Slices<'a> {
         })
     }
 
+    /// Whether there is still time to start another slice.
     fn is_patient(&self) -> bool {
         let timeout = self.reader.limits.query_timeout;
         self.began.elapsed() < if timeout.is_zero() { PATIENCE } else { PATIENCE.min(timeout.duration() / 4) }
@@ -217,6 +225,8 @@ impl<'a> Slices<'a> {
         TimeRange::new(start_ns.max(self.range.start_ns), end_ns.min(self.range.end_ns))
     }
 
+    /// Returns the scope for scanning `slice`. A `spans_since_ns` of `i64::MIN` reads all spans, and
+    /// `i64::MAX` reads none.
     fn scope(&self, slice: TimeRange, service: &str) -> Scope {
         let spans_since_ns = if slice.start_ns >= self.spans_since_ns { i64::MIN } else { i64::MAX };
         Scope::of_service(service, self.has_logs, spans_since_ns)
@@ -230,7 +240,8 @@ impl<'a> Slices<'a> {
         Ok(collector)
     }
 
-    /// `None` if `slice` is not cached: its rows may change, or other requests would not read it in the same way.
+    /// Returns the revision under which `slice` is cached. Returns `None` if it cannot be cached, because its
+    /// rows may change or it is not a whole hour or day with both margins inside the range.
     fn revision(&self, slice: TimeRange) -> Option<u64> {
         let read = with_margins(slice);
         let is_whole = [HOUR_NS, DAY_NS].contains(&slice.length_ns()) && self.read_range(slice) == read;
@@ -281,6 +292,7 @@ impl<'a> Slices<'a> {
             self.revision(slice).filter(|_| is_complete && summary.late_revision.is_some())
         {
             let read = with_margins(slice);
+            // Checks the revision again, because the rows may have changed during the scan.
             if self.reader.dependencies(self.access, read).await?.revision(read) == Some(revision) {
                 self.access.cache.insert(self.key(slice, &self.request.service), revision, summary.clone());
                 self.has_advanced = true;

@@ -1,7 +1,8 @@
 //! Finds errors that are new or have returned, for an alert.
 //!
-//! A call reads only the last minutes, and the times of rows that have arrived late. It looks further back only for groups that it has not seen before, so a [`Watch`] that is
-//! lost in a restart finds the same errors again.
+//! Each call of `Reader::news` reads the last minutes, and then the older ranges in which rows have arrived
+//! late. For each range, `find_news` looks further back, but only for groups that are unknown or have
+//! regressed. A [`Watch`] that is lost in a restart therefore finds the same errors again.
 
 use crate::group::GroupStats;
 use crate::marks::{self, MarkState, Marks};
@@ -24,6 +25,7 @@ const OVERLAP_NS: i64 = 2 * MINUTE_NS;
 /// Data newer than this is not read yet, because an exception in a log line must be matched with its span, which arrives later.
 const DELAY_NS: i64 = 15 * SECOND_NS;
 const LOOK_BACK_PATIENCE_NS: i64 = 10 * SECOND_NS;
+/// Time for which an error stays known after it was last seen.
 const KNOWN_NS: i64 = 7 * DAY_NS;
 const KNOWN_MAX: usize = 20_000;
 /// At most this many errors are reported for one service at a time, so that messages which defeat the
@@ -147,6 +149,8 @@ impl Watch {
         self.news.insert(group.id.clone(), news);
     }
 
+    /// Drops the news that have expired or that a mark has closed, and the known errors that are too old or
+    /// too many.
     fn forget(&mut self, marks: &Marks, now_ns: i64) {
         let oldest_ms = now_ns.saturating_sub(NEWS_NS) / MS_NS;
         self.arrived_ms.retain(|_, arrived_ms| *arrived_ms > oldest_ms);
@@ -190,6 +194,8 @@ impl Reader {
                 *watch = Watch { merges, ..Watch::default() };
             }
             let (oldest_ns, end_ns) = (now_ns.saturating_sub(NEWS_NS), now_ns.saturating_sub(DELAY_NS));
+            // Continues from the previous call if that ended within the last 15 minutes, and otherwise starts
+            // afresh.
             let read = watch.read.filter(|read| (oldest_ns..=end_ns).contains(&read.end_ns));
             let start_ns = read.map_or(oldest_ns, |read| read.end_ns.saturating_sub(OVERLAP_NS));
             let read_since_ns = read.map_or(start_ns, |read| read.start_ns);
@@ -197,7 +203,8 @@ impl Reader {
             (watch.notes, watch.settled) = Default::default();
             let recent = Pass { range: TimeRange::new(start_ns, end_ns), watched_ns, is_late: false, now_ns };
             let mut seen = Box::pin(self.find_news(watch, marks, recent)).await?;
-            // Late rows can make a recent error look old. So check for them afterwards, but before that error counts as known.
+            // Late rows can make a recent error look old. They are therefore read after the recent range, but
+            // before the errors of that range are recorded as known.
             let asked_ns = self.clock.now_ns();
             let within_ns =
                 watch.asked_ns.map_or(NEWS_NS, |earlier_ns| (asked_ns - earlier_ns).max(0) + DELAY_NS);
@@ -234,6 +241,8 @@ impl Reader {
         let mut collector = self.collect(&Request::new(range), marks, None).await?;
         let seen =
             collector.groups.values().map(|group| (group.id.clone(), regressed_mark_ms(group))).collect();
+        // Keeps the groups that need a look-back: those with a regression that was not yet noticed, and
+        // unknown ones that have no mark of their own.
         collector.groups.retain(|_, group| {
             let known = watch.known(group);
             let has_returned = regressed_mark_ms(group)
@@ -285,6 +294,7 @@ impl Reader {
         }
         ranges.retain(|(start_ns, end_ns)| start_ns < end_ns);
         ranges.sort_unstable();
+        // Merges ranges that overlap or lie within `LATE_GAP_NS` of each other.
         ranges.dedup_by(|next, kept| {
             let is_near = next.0 <= kept.1 + LATE_GAP_NS;
             if is_near {

@@ -30,8 +30,8 @@ impl Fields {
     }
 
     /// Combines the fields in `line` with the `metadata` fields that describe an error. Returns `None` if the
-    /// metadata has no such field. Such metadata comes from a document that was split up, and whose message
-    /// has become the line.
+    /// metadata has no such field. This covers structured records whose message was stored as the line, and
+    /// whose other fields became metadata.
     pub fn with_metadata(line: &str, metadata: &[(&str, &str)]) -> Option<Self> {
         let mut pairs = metadata.iter().filter(|(name, _)| describes_error(name)).peekable();
         pairs.peek()?;
@@ -51,12 +51,15 @@ impl Fields {
     /// Reads the text layout of Go's `slog`, klog and Rust's `tracing`: `ERROR no charge order=17 err="timeout"`.
     fn parse_sentence_with_pairs(line: &str) -> Option<Self> {
         let text = Some(line).filter(|line| !line.contains('\n')).map(message::of_text)?;
-        // Each search for a space must succeed, or a long word full of `=` would take quadratic time.
+        // Each word that contains `=` may begin the pairs. The search starts after the first space, so that
+        // every backward search for a space succeeds. Otherwise a long word full of `=` would take quadratic
+        // time.
         let first = text.find(' ')?;
         let starts = text[first..].match_indices('=').filter_map(|(at, _)| text[..first + at].rfind(' '));
         let (start, mut fields) = starts
             .take(PAIR_STARTS_MAX)
             .find_map(|start| Some((start, Self::parse_pairs(&text[start + 1..])?)))?;
+        // Gives up unless the pairs include an error or a stack trace.
         fields.all(ERROR).chain(fields.all(STACK_TRACE)).next()?;
         let sentence = text[..start].trim_end();
         let quoted = take_quoted(sentence).filter(|(_, rest)| rest.is_empty());
@@ -67,6 +70,7 @@ impl Fields {
         Some(fields)
     }
 
+    /// Parses a line that consists only of `name=value` pairs.
     fn parse_pairs(line: &str) -> Option<Self> {
         let (mut rest, mut fields) = (line, Self::default());
         while let Some((name, value, after)) = take_pair(rest) {

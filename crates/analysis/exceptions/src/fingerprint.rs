@@ -1,4 +1,12 @@
-//! Fingerprints. States of errors are stored under them, so a change of these rules needs a [`former`] fingerprint to find them.
+//! Computes the fingerprint that decides which exceptions form one group.
+//!
+//! `without_host` hashes the root cause: its type, its innermost application frames, the failing statement,
+//! the stable part of its message, and its status code and reason. `with_host` then mixes in the internal
+//! host that the message names, and the pattern of a database message. A custom fingerprint replaces all of
+//! these.
+//!
+//! The states of errors are stored under their fingerprints, so a change of these rules needs a [`former`]
+//! fingerprint to find them.
 
 mod database;
 pub(crate) mod former;
@@ -64,6 +72,7 @@ pub(crate) fn database_message(exception: &Exception) -> Option<String> {
 }
 
 pub(crate) struct Host {
+    /// The host name, with its variable parts replaced by placeholders.
     pattern: String,
     /// Whether the host is one of the installation's own services. Public hosts are often variable values, such as webhook targets.
     pub is_internal: bool,
@@ -80,6 +89,8 @@ pub(crate) fn host_of(exception: &Exception) -> Option<Host> {
     let address = rest.split(['/', ' ', '?']).next()?.rsplit('@').next()?;
     let host = address.split(|c: char| !c.is_alphanumeric() && !"-_.".contains(c)).next()?;
     let port = address[host.len()..].strip_prefix(':').and_then(|port| port.parse::<u16>().ok());
+    // A host counts as internal if it has no dot, a private top-level domain, or a port other than 80
+    // and 443.
     let (has_port, host) = (port.is_some_and(|port| !matches!(port, 80 | 443)), host.trim_end_matches('.'));
     let is_private = host.rsplit_once('.').is_none_or(|(_, domain)| PRIVATE_DOMAINS.contains(&domain));
     Some(Host { pattern: pattern_of(host), is_internal: is_private || has_port })
@@ -115,6 +126,7 @@ impl<'a> Root<'a> {
         }
     }
 
+    /// Whether the exception type contains one of the space-separated `parts`.
     fn has_type(&self, parts: &str) -> bool {
         parts.split_ascii_whitespace().any(|part| self.kind.contains(part))
     }
@@ -158,7 +170,8 @@ impl<'a> Root<'a> {
         Vec::from_iter(words).join(" ")
     }
 
-    /// The part of the message that tells failures with the same frames apart. The rest may have names and other values.
+    /// Returns the part of the message that tells failures with the same frames apart. The rest may contain
+    /// names and other values.
     fn message_part(&self) -> String {
         if self.needs_whole_message() {
             return pattern_of(self.message);
@@ -166,7 +179,8 @@ impl<'a> Root<'a> {
         if let Some(code) = self.quoted_code() {
             return code.replace(|c: char| c.is_ascii_digit(), "");
         }
-        // Lambdas are identified only by numbers, which change between releases.
+        // The frames do not identify the failure if it was raised in a lambda, whose number changes between
+        // releases, or outside the application's code. The first words of the message are then used.
         let is_in_lambda = self.origin.is_some_and(|frame| is_own(frame) && is_anonymous(frame));
         let is_foreign = self.has_type(DATABASE_TYPES) || self.origin.is_some_and(|frame| !has_raised(frame));
         if is_in_lambda || (is_foreign && !self.is_about_value()) {
@@ -213,7 +227,8 @@ fn module_of(frame: &Frame) -> &str {
     }
 }
 
-/// The first plain words of `message`, up to a value or a punctuation mark: `no such column` of `no such column: note`.
+/// Returns the first plain words of `message`, up to a value or a punctuation mark. For example, `no such
+/// column: note` gives `no such column`.
 fn leading_words(message: &str) -> String {
     let tokens = message.lines().next().unwrap_or("").split_whitespace();
     let is_prefix = |token: &&str| {

@@ -1,7 +1,10 @@
 //! Finds exceptions in log lines and spans, and gives equal errors one fingerprint.
 //!
-//! All functions are pure, accept any text, and take time in proportion to its length. `docs/guide/query/errors.md` has the rules
-//! of grouping.
+//! `Exception::of_log` and `Exception::from_attributes` extract an exception, and `Exception::fingerprint`
+//! decides its group.
+//!
+//! All functions are pure, accept any text, and take time in proportion to its length.
+//! `docs/guide/query/errors.md` has the rules of grouping.
 
 mod crash;
 mod evidence;
@@ -94,12 +97,14 @@ pub struct Exception {
     pub reason: String,
     /// The value of [`FINGERPRINT_FIELD`]. Unless it is empty, it alone decides the group.
     pub custom_fingerprint: String,
-    /// The former fingerprints, if earlier releases did not find this exception in its line.
+    /// The fingerprints from earlier releases that could not parse this exception in its line. They take the
+    /// place of `former_fingerprint` and of the first of `previous_fingerprints`.
     pub unparsed_fingerprints: [Option<u64>; 2],
 }
 
 impl Exception {
-    /// Combines what a sender reports separately. The stack trace supplies a missing type or message. `None` if all are empty.
+    /// Builds an exception from a type, a message and a stack trace that were reported separately. The stack
+    /// trace supplies a missing type or message. Returns `None` if all are empty.
     pub fn from_parts(kind: &str, message: &str, stack_trace: &str) -> Option<Self> {
         let stack_trace = cut(stack_trace, TEXT_BYTES_MAX);
         let (kind, message) = (kind.trim(), message.trim());
@@ -163,6 +168,8 @@ impl Exception {
             .with_fingerprint(custom_fingerprint(metadata))
     }
 
+    /// Looks for the exception in OpenTelemetry's attributes, then in the line, and then in the metadata of
+    /// other loggers. If none has a type or a message, the line's own message is used.
     fn of_log_pairs(line: &str, metadata: &[(&str, &str)]) -> Self {
         let [kind, message, stack_trace] = attribute_parts(&mut metadata.iter().copied());
         let of_attributes = Self::from_parts(kind, message, stack_trace);
@@ -179,7 +186,9 @@ impl Exception {
         // A stack trace in OpenTelemetry's attribute or in the line decides the group, whatever the other metadata say.
         if stack_trace.is_empty() && found.as_ref().is_none_or(|found| found.language.is_none()) {
             let of_logger = Self::from_logger_metadata(line, metadata);
-            // Groups have stored states, so a type without a stack trace must not split them. Monolog writes no stack trace by default.
+            // Groups have stored states, so a type without a stack trace must not split them. The logger's
+            // metadata is therefore used only if it shows that an exception was thrown. Monolog's type field
+            // shows that too, because Monolog writes no stack trace by default.
             let signs = || STACK_TRACE.names(LINES).chain([MONOLOG_TYPE]);
             let is_thrown =
                 !has_attributes && metadata.iter().any(|(name, _)| signs().any(|sign| is_named(name, sign)));
@@ -199,6 +208,9 @@ impl Exception {
         Self::from_fields_or_text(Some(&Fields::with_metadata(&line, metadata)?), &line)
     }
 
+    /// Finds the exception in the fields of a structured line, or in `line` itself if there are no fields.
+    /// The first stack trace in a stack trace, error or message field decides. Without one, the type and the
+    /// error fields do.
     fn from_fields_or_text(fields: Option<&Fields>, line: &str) -> Option<Self> {
         let Some(fields) = fields else { return Self::from_text(line) };
         let (kind, error) = (fields.first(ERROR_TYPE), fields.first(ERROR));
@@ -296,8 +308,9 @@ impl Exception {
         title_of(&self.kind, &self.message)
     }
 
-    /// The title of the innermost cause that has a message, which best describes what went wrong. An exception that was only
-    /// being handled counts if the next one repeats its message, as Python's `requests` does.
+    /// Returns the title of the innermost cause that has a message, which best describes what went wrong. An
+    /// exception that was only being handled counts as a cause if the exception around it repeats its
+    /// message, as in Python's `requests`.
     pub fn innermost_title(&self) -> String {
         let mut innermost = (&self.kind, &self.message);
         for cause in &self.causes {
@@ -365,7 +378,8 @@ impl<'a> ErrorAttributes<'a> {
     }
 }
 
-/// Type, message and stack trace.
+/// Returns the type, the message and the stack trace from the `exception.*` attributes. A missing one is
+/// empty.
 fn attribute_parts<'a>(attributes: &mut dyn Iterator<Item = (&'a str, &'a str)>) -> [&'a str; 3] {
     let mut parts = [""; 3];
     for (name, value) in attributes {

@@ -1,4 +1,8 @@
-//! The message of a log line, without the time, level, logger and ids that precede it.
+//! Extracts the message of a log line, without the time, level, logger and ids that precede it.
+//!
+//! `of_text` handles a few fixed layouts. For all others, `without_prefix` skips tokens for as long as they
+//! look like a prefix. For example, `2026-03-01 12:00:00 ERROR [main] com.shop.Cart - no stock` gives `no
+//! stock`.
 
 use crate::pairs;
 use crate::{MESSAGE_BYTES_MAX, cut};
@@ -73,13 +77,19 @@ pub(crate) fn of_text(text: &str) -> &str {
     Some(without_prefix(line)).filter(|message| !message.is_empty()).unwrap_or(line)
 }
 
+/// Skips the prefix of `line` token by token, and stops at the first token that is not part of one.
+///
+/// The prefix must begin with a time or a level. Only after that are brackets, ids, pairs, process ids and
+/// logger names skipped, because a message could begin with any of these.
 fn without_prefix(line: &str) -> &str {
     let (mut rest, mut has_time, mut has_level) = (line, false, false);
     for _ in 0..PREFIX_TOKENS_MAX {
         let (token, after) = take_token(rest);
         let (next, after_next) = take_token(after);
         let (has_prefix, bare) = (has_time || has_level, token.trim_matches(['[', ']', ':', ',', '<', '>']));
-        // A line has only one level. In "ERROR Error in handler", the second word belongs to the message.
+        // A line has only one level. In "ERROR Error in handler", the second word belongs to the message. A
+        // level must also stand out from ordinary text: by brackets or punctuation, by upper case, or by a
+        // following tab.
         let is_marked = bare.len() < token.len()
             || !bare.contains(char::is_lowercase)
             || rest[token.len()..].starts_with('\t');
@@ -168,7 +178,8 @@ fn holds_text(name: &str) -> bool {
         && MESSAGE.names(LINES).chain(ERROR.names(LINES)).any(|known| is_named(name, known))
 }
 
-/// Whether `token` names a logger, a source file, a host or a program.
+/// Whether `token` names a logger, a source file, a host or a program. It does if it is a qualified name such
+/// as `com.shop.Cart` or a program such as `sshd[17]:`, or if the `next` token still belongs to the prefix.
 fn is_logger(token: &str, next: &str, after_next: &str, has_level: bool) -> bool {
     let name = token.trim_end_matches(':');
     if crate::type_names::is_exception_type(name) && next != ":" {

@@ -1,4 +1,7 @@
-//! The constant part of a message.
+//! Reduces a message to its constant part, so that messages which differ only in their values are equal.
+//!
+//! For example, `order 17 of "Ann" failed` becomes `order <_> of <_> failed`, and `GET /api/products/hat`
+//! becomes `GET /api/products/<_>`.
 
 use crate::message::DATE_WORDS;
 use crate::{MESSAGE_BYTES_MAX, cut};
@@ -36,7 +39,8 @@ pub fn pattern_of(message: &str) -> String {
     words_pattern(&numbered)
 }
 
-/// The position from which `word` varies, if it is the name of a generated class, a URL or a path.
+/// Returns the position from which `word` varies, if it is the name of a generated class, a URL or a path. A
+/// position at or past its end means that nothing varies.
 fn variable_start(word: &str) -> Option<usize> {
     if let Some(at) = GENERATED_CLASSES.iter().find_map(|mark| word.find(mark)) {
         return Some(at + word[at..].find('$')? + 1);
@@ -68,7 +72,8 @@ fn variable_start(word: &str) -> Option<usize> {
 pub(crate) fn words_pattern(message: &str) -> String {
     let mut rest = cut(message, MESSAGE_BYTES_MAX).trim().lines().next().unwrap_or("");
     let mut pattern = String::with_capacity(rest.len());
-    // The length of the pattern after the last placeholder. It is reset when a word follows.
+    // The length of the pattern after the last placeholder, or `None` once a constant word has followed. If
+    // another value comes first, the pattern is cut back to this length, so that both share one placeholder.
     let mut value_end = None;
     while let Some(first) = rest.chars().next() {
         let (length, is_value) = if first.is_alphanumeric() {
@@ -104,8 +109,8 @@ pub(crate) fn words_pattern(message: &str) -> String {
     pattern
 }
 
-/// Whether `c` belongs to a script without spaces between words: Thai and Lao, or Chinese, Japanese and Korean with its
-/// particles. A number there must not turn the whole sentence into a value.
+/// Whether `c` belongs to a script that does not separate all words by spaces: Thai, Lao, Chinese, Japanese,
+/// or Korean, which attaches particles. A number in such text must not turn the whole sentence into a value.
 fn is_unspaced(c: char) -> bool {
     matches!(c, '\u{e00}'..='\u{eff}' | '\u{2e80}'..='\u{d7af}')
 }

@@ -66,7 +66,8 @@ impl Catalog {
         }
     }
 
-    /// All integrations, in the order of their names.
+    /// Returns all integrations, in the order of their names. An operator's integration replaces a built-in
+    /// one with the same name.
     pub fn iter(&self) -> impl Iterator<Item = &Integration> {
         let all = PARSED.iter().chain(&self.0.of_operator);
         all.map(|integration| (&integration.name, integration)).collect::<BTreeMap<_, _>>().into_values()
@@ -86,7 +87,8 @@ impl Catalog {
         !self.0.enabled_alerts.is_empty()
     }
 
-    /// Whether `integrations.enable_alerts` names `integration`.
+    /// Whether `integrations.enable_alerts` names `integration`. The value `all` does not cover integrations
+    /// with `only_by_name`.
     pub fn enables_alerts_of(&self, integration: &Integration) -> bool {
         self.0
             .enabled_alerts

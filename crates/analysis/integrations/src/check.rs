@@ -16,7 +16,7 @@ const NAME_CHARS_MAX: usize = 28;
 const SELECTORS_MAX: usize = 10;
 const VARIABLES_MAX: usize = 10;
 const PANELS_MAX: usize = 60;
-/// Maximum number of queries of a panel: one for each letter.
+/// Maximum number of queries of a panel: one for each letter from A to Z.
 const QUERIES_MAX: usize = 26;
 const ALERTS_MAX: usize = 50;
 
@@ -30,6 +30,7 @@ pub fn problems(integration: &Integration) -> Vec<String> {
         problems.add("the name", format!("{name:?} must be {rule}; rename the file"));
     }
     problems.require_text("title", title);
+    // A dashboard needs a selector, and so do alerts unless they apply to all services.
     let needs_selector = dashboard.is_some() || !(alerts.is_empty() || integration.for_all_services);
     problems.count("recognised_by", recognised_by.len(), usize::from(needs_selector), SELECTORS_MAX);
     for (at, selector) in recognised_by.iter().enumerate() {

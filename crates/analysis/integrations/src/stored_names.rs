@@ -1,4 +1,7 @@
-//! The names under which the metrics of a file are stored.
+//! Finds the names under which the metrics of an integration file are stored.
+//!
+//! A pipeline may rename a metric: it may use dots for underscores, and add or remove a unit or `_total`.
+//! Such names are *variants* of each other, as `redis_memory_used_bytes` and `redis.memory.used` are.
 
 use crate::{query, stem};
 use base::Result;

@@ -1,4 +1,7 @@
-//! Volumes of calendar months, which are saved before retention removes their rows.
+//! Saves the volumes of each calendar month, before retention removes the data from which they are counted.
+//!
+//! There is one document for each tenant, signal and month. `Ledger::update` extends it by the time that has
+//! not been counted yet. A delete request removes names from it, but not their volumes.
 
 mod csv;
 mod totals;
@@ -48,8 +51,8 @@ impl Month {
         Self::parse(model::time::rfc3339(time_ns).get(..7).unwrap_or_default())
     }
 
-    /// Whether the time range of `erasure` covers the whole part of the month before the request. Otherwise the names are kept,
-    /// because rows with these names remain.
+    /// Whether the time range of `erasure` covers all of the month up to the time of the request. If it does
+    /// not, rows with the same names remain, so the names are kept.
     fn is_deleted_by(&self, erasure: &Erasure) -> bool {
         // The default end of a request is a moment before its arrival.
         let last_ns = self.range.end_ns.min(erasure.created_ns.saturating_sub(MINUTE_NS)) - 1;
@@ -75,8 +78,10 @@ impl Ledger {
         Self { documents, erasures, saved_until_ns: Mutex::default() }
     }
 
-    /// Counts the days that ended a day ago, which leaves time for late rows. If the retention is shorter than three days,
-    /// periods are a third of the retention instead of a day. The totals and the end of the counted time are stored in one
+    /// Adds the periods that are due to the documents of the latest month and the month before it.
+    ///
+    /// A period is a day, or a third of the retention if that is shorter. It is due one period after its end,
+    /// which leaves time for late rows. The totals and the end of the counted time are stored in one
     /// document, so no node can count a period twice.
     pub(crate) async fn update(&self, source: &Source) -> Result<()> {
         let period_ns = (source.lifetime_ns() / 3).clamp(SECOND_NS, DAY_NS);

@@ -20,7 +20,8 @@ pub struct DataDirectory {
 }
 
 impl DataDirectory {
-    /// Chooses the directory for `source`. A default directory that exists in the working directory always stays in use.
+    /// Chooses the directory for `source`. A default directory that already has a disk buffer in the working
+    /// directory always stays in use.
     pub fn find(source: &ConfigSource) -> Self {
         if source.data != Path::new(DEFAULT_DIRECTORY) {
             return Self { path: source.data.clone(), link: None, is_new_default: false };
@@ -84,8 +85,8 @@ fn link_name(source: &ConfigSource) -> Option<String> {
     Some(format!("{:016x}", model::stream::fingerprint(&serde_json::to_vec(&parts).ok()?)))
 }
 
-/// Returns the data directory that `link` points to, if it has the same owner. Another user may have created a directory there since, as in
-/// `/tmp`.
+/// Returns the data directory that `link` points to, if it has a disk buffer and the same owner as the link.
+/// Another user may since have created a directory at that path, for example in `/tmp`.
 fn target_of(link: &Path) -> Option<PathBuf> {
     let target = fs::read_link(link).ok()?;
     let is_own = fs::metadata(&target).ok()?.uid() == fs::symlink_metadata(link).ok()?.uid();

@@ -106,7 +106,7 @@ fn warn_of_plain_http(url: &str) {
     }
 }
 
-/// Loads the configuration that `options` name, with the values of Kubernetes that it needs.
+/// Loads the configuration that `options` name, and reads the values that it refers to from Kubernetes.
 ///
 /// # Errors
 /// The errors of [`load`], and objects of Kubernetes that cannot be read.
@@ -157,6 +157,7 @@ fn load_with(options: &ConfigSource, kubernetes: BTreeMap<String, String>) -> Re
     if options.config_file.is_some() {
         add_external_labels(&mut file.config, &named_labels(options)?);
     }
+    // Notes the variables that are expanded differently than in Promtail.
     if let Some(path) = options.config_file.as_ref().filter(|_| options.expand_env && !file.is_translated) {
         let in_folder = std::fs::read_dir(path).into_iter().flatten().flatten().map(|entry| entry.path());
         let is_yaml =
@@ -191,9 +192,11 @@ fn load_with(options: &ConfigSource, kubernetes: BTreeMap<String, String>) -> Re
     Ok(file)
 }
 
-/// Returns the names of the variables in `text` whose operators give a different value than in Promtail.
+/// Returns the names of the variables in `text` whose operators give a different value than in Promtail:
+/// lengths (`${#A}`), substrings (`${A:1:2}`), anchored replacements (`${A/#x/y}`) and nested variables.
 fn unsupported_variables(text: &str) -> impl Iterator<Item = &str> {
     text.split("$$").flat_map(|part| part.split("${").skip(1)).filter_map(|rest| {
+        // The text was split at each `${`, so the outer one of two nested variables has no closing brace.
         let (reference, is_closed) = rest.split_once('}').map_or((rest, false), |(inner, _)| (inner, true));
         let named = reference.trim_start_matches('#');
         let operation = named.trim_start_matches(|c: char| c.is_ascii_alphanumeric() || c == '_');
@@ -255,7 +258,8 @@ fn read_stdin_only(config: &mut AgentConfig) {
     };
 }
 
-/// Returns the settings that `options` translate to. Without a configuration file, everything on this host is collected.
+/// Returns the settings that the command line in `options` adds. Without a configuration file and without
+/// paths, everything on this host is collected.
 fn settings(options: &ConfigSource) -> Result<Value> {
     let has_file = options.config_file.is_some();
     let mut settings = Map::new();
@@ -307,6 +311,7 @@ fn service_stages(expressions: &[&str]) -> Vec<Value> {
     stages.chain([json!({"labels": {"service_name": ""}})]).collect()
 }
 
+/// Returns the scrape configurations for the paths on the command line.
 fn named_sources(options: &ConfigSource, labels: &Map<String, Value>) -> Vec<Value> {
     // The clients of a configuration may have labels that name the service.
     let stages = if names_service(labels) || options.config_file.is_some() {

@@ -62,13 +62,18 @@ impl DemoSender {
 
     /// Runs the shop. Never returns.
     ///
-    /// The history is sent newest first, alternating with current data. If it were sent oldest first, the minutes that have not arrived yet
+    /// The loop first simulates the past hour and keeps it in `history`. Once it has caught up (`is_live`),
+    /// each round sends the current data and one batch of history. When the history is empty (`is_loaded`),
+    /// it adds the rules and the dashboard.
+    ///
+    /// The history is sent newest first. If it were sent oldest first, the minutes that have not arrived yet
     /// would look like an outage.
     pub async fn run(self) {
         let mut second = Clock::System.now_ns() / SECOND_NS - PAST_S;
         let origin = self.ask(&format!("max(last_over_time({ORIGIN_METRIC}{{namespace='shop'}}[1h]))")).await;
         let mut shop = Shop::at(origin.unwrap_or(second + PAST_S), second);
-        // An earlier start may have left span metrics. Two counters in one series would look like resets.
+        // An earlier start may have left span metrics, so they are generated only from where those end. Two
+        // counters in one series would look like resets.
         let query = "ceil(max(max_over_time(timestamp(traces_spanmetrics_calls_total)[1h:1m])))";
         let (past, counted_until) = (PastMetrics::new(second), self.ask(query).await.unwrap_or(0));
         let (mut is_live, mut is_loaded) = (false, false);

@@ -179,7 +179,8 @@ impl Shop {
         }
         self.moment = Moment::new(self.origin, second);
         let (mut random, known) = (Random(second as u64), activity.spans.len());
-        // More people shop in some minutes than in others.
+        // More people shop in some minutes than in others. A triangle wave with a period of 30 minutes gives
+        // each second a chance of up to 50% of one more request.
         let wave = (second.rem_euclid(1800) - 900).abs();
         for _ in 0..random.in_range(1..4) + i64::from(random.in_range(0..1800) < wave) {
             Request::run(self.moment, &mut random, activity);

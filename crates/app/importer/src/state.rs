@@ -30,12 +30,14 @@ pub struct State {
 struct Writer {
     /// `None` while the import is only planned.
     file: Option<File>,
+    /// Ids that were recorded before the file was opened.
     waiting: Vec<u8>,
     count: usize,
     discards_file: bool,
 }
 
 impl State {
+    /// Loads the ids of earlier runs. With `again`, they are ignored, and `begin` empties the file.
     pub fn open(directory: &Path, name: &str, again: bool) -> Result<Self> {
         base::file::create_directory(directory).map_err(|error| failed(directory, error))?;
         let (path, mut bytes) = (directory.join(name), Vec::new());
@@ -70,6 +72,7 @@ impl State {
     pub fn begin(&self) -> Result<()> {
         let discards_file = self.writer.lock().discards_file;
         let file = File::options().create(true).append(true).open(&self.path).and_then(|file| {
+            // Cuts off a partly written id, so that new ids stay aligned.
             let length = file.metadata()?.len();
             if discards_file || !length.is_multiple_of(8) {
                 file.set_len(if discards_file { 0 } else { length - length % 8 })?;

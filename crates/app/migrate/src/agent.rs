@@ -1,5 +1,10 @@
 //! Reads the agent's configuration files, which are Promtail files with a few more keys, and other
 //! collectors' files.
+//!
+//! `translate` converts Alloy and OpenTelemetry Collector files into the agent's keys, and merges all files
+//! into one tree. `load` then expands the variables, adds the command line, and lets `parse` check the keys
+//! and build the configuration. Along the way, each key or component gets an *effect*, which says whether it
+//! is used, ignored or rejected.
 
 pub mod alloy;
 pub mod collector;
@@ -161,6 +166,8 @@ impl TranslatedFiles {
     fn expanded(&self, kubernetes: &BTreeMap<String, String>) -> Value {
         let mut keys = tree::empty();
         merge(&mut keys, self.unresolved.clone());
+        // Only translated files have components. Variables in other files were expanded, if at all, when they
+        // were read.
         if !self.components.is_empty() {
             expand_texts(&mut keys, kubernetes);
         }
@@ -214,6 +221,8 @@ impl TranslatedFiles {
         let environment = |name: &str| std::env::var(name).ok();
         let mut providers = Providers::new(&environment);
         let (settings, effects, steps, parts) = translate(&providers.resolve(written)?);
+        // The file is translated a second time with its variables hidden, to get settings that are safe to
+        // print.
         let shown = if providers.has_references {
             translate(&Providers::hiding(&environment).resolve(written)?).0
         } else {
@@ -400,7 +409,7 @@ pub fn load(sources: Sources<'_>) -> Result<AgentFile> {
     Ok(file)
 }
 
-/// Fails if any key is rejected, with one line for each.
+/// Fails if any key is rejected, with one line for each such key.
 fn refuse_all(effects: &Effects) -> Result<()> {
     let lines = effects.iter().filter_map(|(key, effect)| match effect {
         effect::KeyEffect::Refused(reason) => Some(format!("{key}: {reason}")),

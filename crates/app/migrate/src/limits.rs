@@ -1,5 +1,8 @@
-//! Checks for limits that would have no effect. A `retention_stream` or `downsampling` rule that cannot be applied is rejected. Otherwise
-//! logs that the rule should keep longer would be deleted after `retention_period`, and removed samples cannot be restored.
+//! Rejects limits that are invalid or would have no effect.
+//!
+//! A `retention_stream` or `downsampling` rule that cannot be applied is an error, because the loss would be
+//! permanent. Logs that the rule should keep longer would be deleted after `retention_period`, and
+//! downsampled samples cannot be restored.
 
 use crate::effect::RefusedKey;
 use crate::tree;
@@ -19,7 +22,7 @@ const AFTER_MIN: Period = Period(DAY_NS);
 /// Shortest interval to which samples are downsampled. A shorter interval would keep most samples.
 const INTERVAL_MIN: Period = Period(MINUTE_NS);
 
-/// Checks selector and times of each rule, and brings the ends of ingestion blocks into the form of RFC 3339.
+/// Checks the rules and policies in `limits`, and converts the end times of ingestion blocks to RFC 3339.
 ///
 /// # Errors
 /// A [`RefusedKey`] that names the first invalid rule or time.
@@ -63,7 +66,7 @@ pub fn check_retention(config: &Config) -> Result<()> {
     }
 }
 
-/// Parses the values in `flags` of limits that are maps, which Mimir's flags have as JSON.
+/// Parses the limits in `flags` whose values are maps. Mimir's flags give such a map as a JSON string.
 ///
 /// # Errors
 /// A [`RefusedKey`] for a value that is no map.

@@ -77,6 +77,8 @@ impl Node {
 
 impl Section {
     fn mask(&mut self) {
+        // In a relabelling rule that sets a secret label, the replacement is the secret, unless it only
+        // copies a capture group.
         let sets_secret =
             self.0.iter().any(|(key, value)| key == "target_label" && masked::is_secret_label(value.text()));
         for (key, value) in &mut self.0 {

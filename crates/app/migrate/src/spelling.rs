@@ -24,8 +24,10 @@ impl Spelling {
         &self.letters[self.ends[count - 1]..]
     }
 
-    /// Whether this path equals `other` except for a few typos. Each name has its own allowance, because otherwise `cos` would match `aws`
-    /// in a long path.
+    /// Whether this path equals `other` except for a few typos. Each name has its own allowance of at least
+    /// one error. With one allowance for a long path, `cos` would match `aws`.
+    ///
+    /// Paths with different numbers of names are compared as one word.
     pub fn is_near(&self, other: &Self) -> bool {
         if self.names.len() != other.names.len() {
             return is_near(&self.letters, &other.letters);
@@ -35,7 +37,9 @@ impl Spelling {
             || names.all(|(name, other)| is_within(name, other, allowance(other).max(1)))
     }
 
-    /// Ranks `other` as a correction of this key. Keys in the same section sort first, then keys with the fewest differences.
+    /// Returns a sort key for `other` as a correction of this key; lower is better. Near keys come first,
+    /// then those that share the most leading names, and then those with the fewest differences in the whole
+    /// path and in the last name.
     pub fn rank(&self, other: &Self) -> (bool, usize, usize, usize) {
         let shared = self.names.iter().zip(&other.names).take_while(|(name, other)| name == other).count();
         (
@@ -50,7 +54,8 @@ impl Spelling {
 /// Maximum number of errors in one name.
 const ERRORS_MAX: usize = 2;
 
-/// A name up to this length must match exactly, because any difference makes it another word.
+/// Longest name that gets no allowance for errors, because any difference may make it another word.
+/// `Spelling::is_near` still allows one error in each name of a path.
 const SHORT_NAME: usize = 4;
 
 /// Longest name that may have only one error.
@@ -66,6 +71,8 @@ pub fn is_near(written: &str, name: &str) -> bool {
     is_within(written, name, allowance(name))
 }
 
+/// Whether `written` differs from `name` by at most `errors` edits, or is its singular, as `policy` is of
+/// `policies`.
 fn is_within(written: &str, name: &str, errors: usize) -> bool {
     let is_singular = || written.strip_suffix('y').is_some_and(|stem| name.strip_suffix("ies") == Some(stem));
     written.len().abs_diff(name.len()) <= ERRORS_MAX

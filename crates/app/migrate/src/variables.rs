@@ -99,7 +99,7 @@ fn literal_length(text: &str) -> Option<usize> {
         let length = digits(group);
         return (length > 0 && group[length..].starts_with('}')).then_some(length + 2);
     }
-    // `2b$10$` and 53 letters of salt and hash.
+    // A bcrypt hash continues with a prefix such as `2b$10$`, and 53 characters of salt and hash.
     let is_hash = text.get(..HASH_LENGTH).is_some_and(|hash| {
         let bytes = hash.as_bytes();
         let is_letter = |byte: &u8| byte.is_ascii_alphanumeric() || matches!(byte, b'.' | b'/');

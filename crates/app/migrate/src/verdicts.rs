@@ -1,4 +1,9 @@
-//! Verifies the effects from the tables against the result: a key counts as used only if it changes the settings that the program reads.
+//! Verifies the effects from the tables against the result: a key counts as used only if it changes the
+//! settings that the program reads.
+//!
+//! `mark_idle` tests this by experiment. For each key, it loads the file once with another value and once
+//! without the key. If the settings are the same both times, the key is reported as having no effect.
+//! `mark_unmet` reports the keys that lack a prerequisite.
 
 use crate::chart::{self, TranslatedValues};
 use crate::effect::{Effects, KeyEffect, ignored, not_needed};
@@ -72,6 +77,8 @@ fn mark_unmet(settings: &Value, runtime: &Value, section: &str, effects: &mut Ef
     }
 }
 
+/// Marks the used keys of `file` that change nothing. `settings` computes the result of a file, or `None` if
+/// the file is invalid.
 fn mark_idle<T: PartialEq>(file: &Value, effects: &mut Effects, settings: &dyn Fn(&Value) -> Option<T>) {
     let Some(original) = settings(file) else { return };
     let mut places = BTreeMap::new();
@@ -111,7 +118,8 @@ fn mark_idle<T: PartialEq>(file: &Value, effects: &mut Effects, settings: &dyn F
             } else {
                 ignored(REASON)
             };
-            // The key of a list can have a verdict for each item.
+            // A key inside a list can have one effect for each item. All that count it as used are replaced
+            // by the new one.
             let at = effects.iter().position(|(key, _)| *key == path).unwrap_or(effects.len());
             effects.retain(|(key, verdict)| *key != path || verdict.target(&path).is_none());
             effects.insert(at, (path, effect));
@@ -119,8 +127,9 @@ fn mark_idle<T: PartialEq>(file: &Value, effects: &mut Effects, settings: &dyn F
     }
 }
 
-/// Adds the JSON pointers of all keys below `value`, by their dotted paths. The items of a list share their paths as they share their
-/// verdicts, so the number of tests does not grow with the length of a list.
+/// Adds the JSON pointers of all keys below `value`, by their dotted paths. All items of a list share one
+/// path, so the number of tests does not grow with the length of a list. For example, `clients.url` maps to
+/// `/clients/0/url` and `/clients/1/url`.
 fn collect_places(value: &Value, path: &str, pointer: &str, places: &mut BTreeMap<String, Vec<String>>) {
     for (at, item) in value.as_array().into_iter().flatten().enumerate() {
         collect_places(item, path, &format!("{pointer}/{at}"), places);
@@ -166,7 +175,8 @@ fn with_other_values(value: &Value) -> Value {
     }
 }
 
-/// `config` without the stores that are not opened.
+/// Returns `config` without the settings of object stores that are not opened. S3 takes precedence over
+/// Azure, and Azure over GCS.
 fn read_settings(mut config: Config) -> Config {
     config.storage_config = LegacyStorageConfig::default();
     let storage = &mut config.common.storage;

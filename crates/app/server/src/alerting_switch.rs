@@ -3,6 +3,10 @@
 //! A backup, or storage that was restored from one, contains the rules, receivers and notification log of a
 //! running installation. A second server on that data sees no new data, so it would resolve the alerts that
 //! are firing in production, and page people about absent data.
+//!
+//! A restore therefore leaves a mark in the bucket, which `MarkWatch` looks for. A server that finds it turns
+//! alerting off, unless it is the original server or `trefoil.alerting_enabled` is true. A second mark, which
+//! says that this server replaces the original, turns alerting on again.
 
 use crate::noted_disk::NotedDisk;
 use anyhow::{Context as _, Result};
@@ -61,7 +65,9 @@ impl MarkWatch {
             }
         }
         let Some(StorageMark { origin }) = mark else { return Ok(true) };
-        // If this disk belongs to the original server, the restore only replaced its lost bucket.
+        // If this disk belongs to the original server, the restore only replaced its lost bucket. A disk with
+        // an unknown past counts as the original if the mark is there at the first look. If the mark names no
+        // origin, every disk counts as the original except a new one at the first look.
         let is_original = match &origin {
             Some(id) => self.disk.has_belonged_to(id) || self.disk.has_unknown_past && is_first,
             None => !(self.disk.is_new && is_first),

@@ -1,4 +1,9 @@
-//! Raises a built-in alert for each problem of the installation. `docs/internals/design/outages.md#health-alerts` has the reasons.
+//! Raises a built-in alert for each problem of the installation.
+//! `docs/internals/design/outages.md#health-alerts` has the reasons.
+//!
+//! Every 30 seconds, `look` collects the cluster's problems and `Sightings` counts the checks that found each
+//! one. A problem that has lasted, or whose alert is already firing, is raised with an end time a few minutes
+//! ahead. Its alert resolves when later checks stop renewing it.
 
 use crate::alert_distributor::AlertDistributor;
 use crate::cluster::{AlertChoice, HttpCluster};
@@ -89,7 +94,8 @@ fn built_in(kind: ProblemKind) -> BuiltIn {
 /// The kind, node and subject of the problems that share an alert.
 type Key = (ProblemKind, String, String);
 
-/// For each problem, the number of checks that have found it minus the number that have not.
+/// For each problem, the number of checks that have found it minus the number that have not. The count is
+/// capped at `PENDING_LOOKS`, and a problem is forgotten when its count falls to 0.
 #[derive(Default)]
 struct Sightings(BTreeMap<Key, u8>);
 
@@ -134,6 +140,8 @@ pub fn start(core: &Core, alerts: OperatorAlerts, cluster: Arc<HttpCluster>, cho
 
 impl HealthAlerts {
     async fn run(self: Arc<Self>) {
+        // `shown` holds the gauge values of the previous check. `logged` holds the problems that have already
+        // been logged, so that each is logged once while it lasts.
         let (mut sightings, mut shown) = (Sightings::default(), BTreeMap::new());
         let mut logged = BTreeSet::<Key>::new();
         loop {
@@ -172,8 +180,8 @@ impl HealthAlerts {
         }
     }
 
-    /// Returns the current problems, if this node is responsible for the operator's alerts. Each holder
-    /// checks independently, so the alerts depend on no single node.
+    /// Returns the current problems, or none if this node is not responsible for the operator's alerts. Each
+    /// responsible node checks independently, so the alerts depend on no single node.
     async fn look(&self) -> BTreeMap<Key, Vec<Problem>> {
         let mut found = BTreeMap::<_, Vec<_>>::new();
         if self.alerts.sink.is_responsible_for(&self.alerts.tenant()) {

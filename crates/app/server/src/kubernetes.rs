@@ -1,5 +1,10 @@
 //! Loads rules, routes and dashboards from Kubernetes objects: PrometheusRule, AlertmanagerConfig, and
 //! ConfigMaps with dashboards. Each node watches the objects independently, as it does with files.
+//!
+//! Each kind has a loop (`follow_rules`, `follow_routes`, `follow_dashboards`) that applies all current
+//! objects, reports the rejected ones and waits for the next change. The last valid version of each rule and
+//! route object is also saved in the data directory. It stays in effect if the object becomes invalid or
+//! cannot be listed, even after a restart.
 
 mod saved;
 
@@ -103,6 +108,8 @@ impl ClusterObjects {
         let (mut running, mut known) = (ObjectRules::default(), BTreeMap::new());
         saved.wait_for_lists(&mut objects).await;
         loop {
+            // The keys are `namespace/name`. `None` keeps the saved version of an object that is invalid or
+            // cannot be listed.
             let mut specs: BTreeMap<String, Option<String>> =
                 saved.unlisted(&objects).into_keys().map(|name| (name, None)).collect();
             let mut errors = BTreeMap::new();
@@ -217,6 +224,8 @@ impl ClusterObjects {
         Ok(())
     }
 
+    /// Applies the AlertmanagerConfig objects after each change, and also periodically, to pick up changes to
+    /// the Secrets that they refer to. Never returns.
     async fn follow_routes(self, alertmanager: Arc<Alertmanager>, strategy: MatcherStrategy) {
         let (settings, kind) =
             (&self.config.alertmanager_configs, ("monitoring.coreos.com/v1alpha1", "alertmanagerconfigs"));
@@ -231,6 +240,7 @@ impl ClusterObjects {
             self.report("AlertmanagerConfig", objects.error(), BTreeMap::new(), &mut known);
             objects.changed().await;
         }
+        // Only the first iteration passes the texts saved by the previous run to `set_routes`.
         let mut earlier = saved.texts().clone();
         loop {
             let mut texts: BTreeMap<String, base::Result<String>> =
@@ -246,6 +256,7 @@ impl ClusterObjects {
                 texts.iter().map(|(name, text)| (name.clone(), text.as_ref().ok().cloned())).collect();
             let (alertmanager, restored) = (alertmanager.clone(), std::mem::take(&mut earlier));
             let errors = base::task::run_blocking(move || set_routes(&alertmanager, texts, restored)).await;
+            // An object that the Alertmanager rejected must not replace its saved version.
             valid.extend(errors.keys().map(|name| (name.clone(), None)));
             saved.update(valid).await;
             self.report("AlertmanagerConfig", objects.error(), errors, &mut known);
@@ -305,7 +316,10 @@ fn dashboards(object: &Value) -> Vec<(String, Result<Bytes, InvalidContent>)> {
 }
 
 /// Returns the dashboard folder from a ConfigMap's annotations for Grafana's sidecar, or an empty string if
-/// there is none. The annotation's value is a directory path of that sidecar.
+/// there is none.
+///
+/// The annotation holds the directory that the sidecar would write to. For example, `/tmp/dashboards/a/b` and
+/// `a/b` both give `a/b`, and `/var/dashboards/a/b` gives `b`.
 fn dashboard_folder(annotations: &Value) -> &str {
     let named = ["grafana_folder", "k8s-sidecar-target-directory"].map(|name| annotations[name].as_str());
     let directory = Path::new(named.into_iter().flatten().next().unwrap_or_default().trim_end_matches('/'));

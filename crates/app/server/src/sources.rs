@@ -1,5 +1,12 @@
-//! Detects data sources that have stopped. It collects the reports of this process's sources, exchanges them
-//! with the other members, and publishes which sources have stopped.
+//! Detects data sources that have stopped, so that the rules that read their data can be frozen.
+//!
+//! Once a second, `Sources::update` does the following:
+//!
+//! - It collects the reports of this process's sources, the announcements of the other members, and the
+//!   scrapes that are overdue.
+//! - It passes them to the `Tracker`, which decides which sources have stopped, and publishes the result in
+//!   `Stops`.
+//! - It updates this node's own announcement, which reaches the other members by gossip.
 
 mod records;
 mod writes;
@@ -27,7 +34,7 @@ use writes::{Failures, WatchedAppend};
 /// Time between two updates, which equals the gossip interval.
 const INTERVAL: Duration = Duration::from_secs(1);
 
-/// Largest difference between the clocks of fit nodes.
+/// Largest difference between the clocks of two nodes that both pass the clock check.
 const SKEW_NS_MAX: i64 = 30 * SECOND_NS;
 
 static STOPPED: Metric = Metric::gauge(
@@ -171,9 +178,11 @@ impl Sources {
         let others = view.members().iter().filter(|status| !view.is_own(&status.member.name));
         let peers: Vec<_> = others.map(|status| peer(status, is_distributor(&status.member.name))).collect();
         let has_wrong_clock = self.members.own().is_unfit_by(fitness::CLOCK);
+        // Only an active node reports sources.
         let reports = (self.members.own().state == State::Active).then(|| {
             let mut reports: Vec<_> = self.reporters.lock().iter().flat_map(|reporter| reporter()).collect();
             if has_wrong_clock {
+                // The span metrics generator timestamps its samples with this node's clock.
                 let dates_samples = |report: &&mut Report| report.source.kind == SourceKind::SpanMetrics;
                 reports
                     .iter_mut()
@@ -201,8 +210,11 @@ impl Sources {
         }
     }
 
-    /// A distributor that cannot store data reports this with a feed that has no signals. It counts as
-    /// stopped only if all `others` report the same, because senders retry.
+    /// Returns the reports of this node's distributor. The distributor counts as stopped only if all `others`
+    /// cannot store data either, because senders retry.
+    ///
+    /// To tell the other nodes that it cannot store data, a distributor announces a source whose feed has no
+    /// signals.
     fn distributor_reports<'a>(&self, others: impl Iterator<Item = &'a Arc<Member>>) -> Vec<Report> {
         if !self.failures.lock().last(self.clock.monotonic_ns()) {
             return vec![Report { source: distributor(), failure: None }];
@@ -216,6 +228,7 @@ impl Sources {
         std::iter::once(Report { source, failure: None }).chain(stopped).collect()
     }
 
+    /// Whether this node may decide that scrapes are overdue: it must be active, and its clock must be right.
     fn can_judge_scrapes(&self) -> bool {
         let view = self.members.judged_view();
         let own = view.member(view.own_name()).map(|own| &own.member);
@@ -226,6 +239,8 @@ impl Sources {
         let (name, now_ns, can_judge) =
             (self.members.own().name.clone(), self.clock.now_ns(), self.can_judge_scrapes());
         let names = peers.iter().map(|peer| &peer.name).chain([&name]);
+        // How far each node's clock is behind this node's, up to `SKEW_NS_MAX`. A clock that is ahead or has
+        // not been measured counts as 0.
         let mut lags_ns: BTreeMap<_, _> = names.map(|name| (name.clone(), 0)).collect();
         let clocks = self.members.peer_clocks().into_iter();
         lags_ns.extend(clocks.map(|peer| (peer.name, -peer.ahead_ns.clamp(-SKEW_NS_MAX, 0))));

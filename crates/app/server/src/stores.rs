@@ -26,7 +26,7 @@ const LOSS_CHECK_TIMEOUT: Duration = Duration::from_secs(2);
 pub struct Stores(PerSignal<Store>);
 
 impl Stores {
-    /// Opens the stores. They read their catalogues and replay their logs in the background.
+    /// Opens the stores. They read their catalogues and replay their WALs in the background.
     ///
     /// # Errors
     /// Invalid settings, or a directory of a write-ahead log that cannot be used.
@@ -71,7 +71,8 @@ impl Stores {
         times.map(|times| times.concat())
     }
 
-    /// The share of this process, which is called `node`, in the maintenance of each signal.
+    /// Reports, for each signal, the part of the maintenance work that this process does. `node` is the name
+    /// of this process.
     pub fn maintenance_reports(&self, node: &str) -> Vec<MaintenanceReport> {
         let report = |signal: Signal| {
             let MaintenanceShare { is_leader, days, backlog } = self.0[signal].maintenance_share();
@@ -152,7 +153,7 @@ impl Stores {
 /// Progress of the start of several stores, combined into one phase.
 pub struct StartupProgress {
     phases: Vec<watch::Receiver<Phase>>,
-    /// Replayed and total bytes of each log, as last reported.
+    /// Replayed and total bytes of each store's WAL, as last reported.
     replayed_bytes: [(u64, u64); 3],
 }
 

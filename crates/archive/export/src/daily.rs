@@ -1,4 +1,10 @@
-//! Exports each day of each tenant and signal to a bucket. The destination holds all state, so any node can continue.
+//! Exports each day of each tenant and signal to a bucket. The destination holds all state, so any node can
+//! continue.
+//!
+//! A day is due once it has ended and the configured delay has passed. At each check, `export_tenant` lists
+//! the days that the destination already has, and asks the node which days have received late rows.
+//! `update_day` then exports each missing day, and writes a new revision of each day whose late rows are not
+//! exported yet. The `day` module makes each of these writes safe against crashes and concurrent nodes.
 
 mod day;
 mod settings;
@@ -60,7 +66,7 @@ pub trait Node: Send + Sync {
     fn tenants(&self, signal: Signal) -> Vec<Tenant>;
     /// The store of `signal`, without the rows of delete requests.
     fn store(&self, signal: Signal) -> Arc<dyn Select>;
-    /// The days that may have got late rows of `signal`.
+    /// Returns the days that may have received late rows of `signal`.
     fn late_days<'a>(&'a self, signal: Signal, query: &'a LateDaysQuery) -> BoxFuture<'a, Result<LateDays>>;
 }
 
@@ -87,7 +93,7 @@ pub struct DailyExport {
 pub struct ExportedDays(Mutex<HashMap<Signal, HashMap<Tenant, Range<i64>>>>);
 
 impl DailyExport {
-    /// Exports the days that are due, again and again.
+    /// Exports the days that are due, once every check interval. Never returns.
     pub fn run(self: Arc<Self>) -> BoxFuture<'static, ()> {
         Box::pin(async move {
             loop {
@@ -115,7 +121,8 @@ impl DailyExport {
         }
     }
 
-    /// Returns the number of days that remain due.
+    /// Exports the due days of `signal` for all tenants. Returns the number of days that remain due, or 0 if
+    /// another node has taken over.
     async fn export_signal(&self, signal: Signal) -> Result<usize> {
         let due = self.first_day().await?.0
             ..Day::at(self.clock.confirmed_ns().saturating_sub(self.settings.delay.ns())).0;
@@ -132,6 +139,8 @@ impl DailyExport {
             if checked == Some(&due) {
                 continue;
             }
+            // After a complete check, only rows received since then can be missing, as well as older rows
+            // that had not been flushed yet.
             let received_after_ns = checked.map_or(i64::MIN, |days| days.end * DAY_NS - FLUSH_DELAY_MAX_NS);
             match self.export_tenant(&tenant, signal, due.clone(), received_after_ns).await? {
                 None => return Ok(0),
@@ -142,8 +151,8 @@ impl DailyExport {
         Ok(pending)
     }
 
-    /// Exports the `due` days that are not exported, or have got late rows after `received_after_ns`. Returns the number of days that
-    /// remain, or `None` if another node has taken over.
+    /// Exports the `due` days that are not exported yet, or that have received late rows after
+    /// `received_after_ns`. Returns the number of days that remain, or `None` if another node has taken over.
     async fn export_tenant(
         &self,
         tenant: &Tenant,
@@ -166,7 +175,7 @@ impl DailyExport {
             LateDays::new()
         });
         let is_finished = |day: &Day| revisions.get(day).is_some_and(|revision| revision.is_finished);
-        // Retention takes the oldest day first.
+        // The oldest day goes first, because retention deletes it first.
         let days: Vec<Day> =
             due.map(Day).filter(|day| !is_finished(day) || late.contains_key(&day.0)).collect();
         if revisions.is_empty()
@@ -177,6 +186,7 @@ impl DailyExport {
         }
         for &day in &days {
             let revision = revisions.get(&day).copied().unwrap_or_default();
+            // After `FAILED_DAYS_MAX` failures, the remaining days are skipped, except for the newest.
             if !self.node.exports(signal) {
                 return Ok(None);
             } else if failures >= FAILED_DAYS_MAX && days.last() != Some(&day) {
@@ -232,8 +242,11 @@ impl DailyExport {
         folder: &DayFolder<'_>,
     ) -> Result<()> {
         let age_ns = self.clock.now_ns() - day.range().start_ns;
+        // Whether retention cannot have deleted any rows of this day yet.
         let is_whole = !(self.has_size_retention)()
             && Settings::shortest_lifetime_ns(signal, &(self.limits)(tenant)).is_none_or(|ns| age_ns < ns);
+        // The number of published rows, or `None` if the files must not be replaced. Then the minimum of
+        // `u64::MAX` rows below ends the revision without changing any file.
         let rows = folder.published_rows().await?.filter(|_| is_whole);
         if rows.is_none() && folder.keep_earlier_files().await? {
             let error = Error::invalid(format!(
@@ -263,6 +276,8 @@ impl DailyExport {
         )))
     }
 
+    /// Returns the first day to export: the configured `from`, or else the day before the export first used
+    /// this destination.
     async fn first_day(&self) -> Result<Day> {
         // This object is written even if `from` is set, so that an unwritable destination is noticed before a day is due.
         let name = format!("{STATE_FOLDER}/first_day");
@@ -278,7 +293,8 @@ impl DailyExport {
         first.ok_or_else(|| Error::corrupt(format!("{name} holds no date; set trefoil.daily_export.from")))
     }
 
-    /// Retention by size removes the oldest rows first, so a day is complete while the day before it still has rows.
+    /// Returns a warning if retention by size may have deleted part of `day`. Such retention removes the
+    /// oldest rows first, so a day is complete while the day before it still has rows.
     async fn size_warning(&self, tenant: &Tenant, signal: Signal, day: Day) -> Result<Option<&'static str>> {
         if !(self.has_size_retention)() {
             return Ok(None);

@@ -1,5 +1,9 @@
-//! A piece is a part of the selected rows. It can be read in several attempts, and divided between them,
+//! A piece is a part of the selected rows. It can be read in several attempts, and divided between attempts,
 //! without repeating a row.
+//!
+//! `accept` records the time span of each run that is read, and advances the start of the range. After
+//! `end_attempt`, the next attempt skips the rows in those spans. `divide` splits a piece that needs too much
+//! memory: first into eight time ranges, and, once the range is a minute or less, into four shards of rows.
 
 use base::unit::MINUTE_NS;
 use model::{RowColumns, RowShard, Run, RunRows, Signal, TimeRange};
@@ -23,8 +27,9 @@ pub struct Piece {
     /// Range of the rows that may be unread.
     pub range: TimeRange,
     pub shard: Option<RowShard>,
-    /// Runs of earlier attempts.
+    /// The runs that earlier attempts have read.
     earlier: Arc<RunTimes>,
+    /// The runs that the current attempt has read.
     current: RunTimes,
 }
 
@@ -49,6 +54,7 @@ impl Piece {
         if run.rows.is_empty() {
             return None;
         }
+        // A run that ends before the range cannot be read again, so it need not be recorded.
         if last_ns >= self.range.start_ns {
             self.current.entry(stream).or_default().push((first_ns, last_ns));
         }

@@ -1,4 +1,8 @@
-//! The bytes of a file (`docs/internals/format/incident.md`).
+//! Encodes and decodes an incident file (`docs/internals/format/incident.md`).
+//!
+//! The file consists of `MAGIC`, a version byte, a sequence of parts, and an XXH3 checksum of all preceding
+//! bytes. Each part has a kind byte, a length-prefixed name and length-prefixed content. The manifest and the
+//! documents are compressed with zstd, and blocks are stored as they are.
 
 use crate::Manifest;
 use base::{Error, Result};
@@ -134,7 +138,8 @@ impl IncidentFile {
         Ok(file)
     }
 
-    /// Only dashboards and folders are accepted: a server acts on other documents, such as rules and receivers.
+    /// Validates a document and adds it. Only dashboards and folders are accepted, because a server would act
+    /// on other documents, such as rules and receivers.
     fn add_document(&mut self, name: &[u8], content: Vec<u8>) -> Result<()> {
         let name = String::from_utf8_lossy(name);
         let is_plain = |own: &str| {
@@ -163,7 +168,8 @@ pub(crate) fn check_size(bytes: u64) -> Result<()> {
     Ok(())
 }
 
-/// Counts the values of a document of JSON without building them.
+/// Rejects a JSON document with too many values. It estimates their number without parsing, by counting the
+/// commas and opening brackets outside strings.
 fn check_values(name: &str, json: &[u8]) -> Result<()> {
     let (mut count, mut is_in_string, mut is_escaped) = (0, false, false);
     for byte in json {

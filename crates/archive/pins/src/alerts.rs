@@ -1,4 +1,8 @@
 //! Pins the data from the minutes around the time at which an alert starts firing.
+//!
+//! `PinningSink` sees each alert message on its way to the next sink. `link_and_pin` derives pins from the
+//! messages, and the sink queues those that it has not handled yet. A background task stores them with
+//! `add_for_alert`.
 
 use crate::alert_links::{add_absolute_link, pin_of, rule_link};
 use crate::pin::Pin;
@@ -23,7 +27,8 @@ const DAILY_PINS_MAX: usize = 4;
 
 const QUEUE_LENGTH: usize = 1024;
 
-/// Maximum number of pins that are remembered as handled. A forgotten one costs a read of the stored pins.
+/// Maximum number of pins that are remembered as handled. Handling a forgotten pin again costs one read of
+/// the stored pins.
 const HANDLED_MAX: usize = 16_384;
 
 /// Passes alerts on to another sink, and pins the data of new ones in the background.
@@ -93,7 +98,8 @@ impl AlertSink for PinningSink {
     }
 }
 
-/// Adds absolute links to `messages`. Returns one pin for all new alerts of a rule that began together.
+/// Adds absolute links to `messages`, and returns the pins for the alerts that began less than `RETRY_NS`
+/// ago. Alerts of one rule that began together share one pin.
 pub fn link_and_pin(
     messages: &mut [AlertMessage],
     ambiguous: Ambiguous,
@@ -120,6 +126,7 @@ pub fn link_and_pin(
     pins
 }
 
+/// Extends `pin` to cover the range and subjects of `other`. Marks it as truncated if not all subjects fit.
 fn merge(pin: &mut Pin, other: Pin) {
     (pin.start_ms, pin.end_ms) = (pin.start_ms.min(other.start_ms), pin.end_ms.max(other.end_ms));
     pin.truncated |= !pin.subjects.merge(other.subjects) || other.truncated;
@@ -146,6 +153,8 @@ pub async fn add_for_alert(service: &PinService, tenant: &Tenant, mut pin: Pin) 
             return Ok(());
         }
     } else {
+        // An earlier pin counts towards the daily limit if it is less than a day apart and covers all
+        // services and queries of this one.
         let repeats = |other: &Pin| {
             is_within(other, DAY_NS)
                 && pin.subjects.services.is_subset(&other.subjects.services)

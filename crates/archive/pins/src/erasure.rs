@@ -16,7 +16,8 @@ use std::sync::Arc;
 use tenant_state::{DeletedValues, Erasure, ErasureStage, Holder};
 
 impl Holder for PinService {
-    /// Until a request is due it can be cancelled, so the stored pins stay, and readers use [`without_deleted_values`].
+    /// Removes the deleted values from the stored pins once the request is due. Until then it can be
+    /// cancelled, so the pins stay unchanged and readers use [`without_deleted_values`].
     fn erase<'a>(&'a self, erasure: &'a Erasure) -> BoxFuture<'a, Result<()>> {
         Box::pin(async move {
             if erasure.stage == ErasureStage::Hidden {
@@ -28,7 +29,8 @@ impl Holder for PinService {
             };
             let erase = |pins: &[Arc<Pin>]| Ok(pins.iter().filter_map(edit).collect());
             self.store.change(erasure.tenant(), self.confirmed_ms(), &erase).await?;
-            // Earlier versions may also have pins that have expired or were removed.
+            // Earlier versions of the document are erased even if no pin changed, because they may hold pins
+            // that have expired or were removed.
             self.store.erase_history(erasure.tenant()).await
         })
     }
@@ -64,6 +66,8 @@ fn erased(pin: &Pin, erasure: &Erasure) -> Option<Pin> {
     (subjects != pin.subjects).then(|| Pin { subjects, truncated: true, ..pin.clone() })
 }
 
+/// Returns `subjects` without those that contain one of the deleted `values`. A LogQL query that contains one
+/// is first reduced to its stream selectors, which stay unless they contain one too.
 fn remaining(subjects: &Subjects, values: &dyn DeletedValues) -> Subjects {
     let covers_value = |labels: &[&str], value: &str| {
         let covers_label =
@@ -89,7 +93,8 @@ fn remaining(subjects: &Subjects, values: &dyn DeletedValues) -> Subjects {
     }
 }
 
-/// Whether `values` cover a string in `query`, or the labels that it compares with strings.
+/// Whether `query` contains deleted `values`: in a string literal that is not compared with a label, such as
+/// a line filter, or in its label matchers, taken singly or together.
 fn covers_query(values: &dyn DeletedValues, query: &str) -> bool {
     let strings = strings_of(query);
     // In a regular expression, a value has backslashes before its punctuation.
@@ -107,8 +112,9 @@ fn covers_query(values: &dyn DeletedValues, query: &str) -> bool {
         || values.covers_labels(all.as_ref())
 }
 
-/// Extracts the string literals from a query in any language. Each is paired with the label that `=` or `=~` compares it with, or with an
-/// empty label if there is none.
+/// Extracts the string literals from a query in any language. Each is paired with the label that `=` or `=~`
+/// compares it with, or with an empty label if there is none. For example, `{app="web"} |= "bob"` gives
+/// `("app", "web")` and `("", "bob")`.
 fn strings_of(query: &str) -> Vec<(&str, Cow<'_, str>)> {
     let (mut strings, mut rest) = (Vec::new(), query);
     while let Some(start) = rest.find(['"', '\'', '`']) {

@@ -137,6 +137,7 @@ impl Pin {
             && (&self.note, &self.author, &self.alert) == (&earlier.note, &earlier.author, &earlier.alert)
     }
 
+    /// Hashes all fields, including `places`, which is not serialised.
     pub(crate) fn fingerprint(&self) -> u64 {
         model::stream::fingerprint(
             format!("{}{:?}", serde_json::json!(self), self.subjects.places).as_bytes(),

@@ -73,6 +73,7 @@ impl PinService {
                 self.check_room(tenant, &self.list(tenant).await?, &pin, true)?;
                 return Ok(pin);
             }
+            // Receives the id under which the pin is stored. For a retry, that is the id of the earlier pin.
             let id = parking_lot::Mutex::new(String::new());
             let put = |pins: &[Arc<Pin>]| {
                 let earlier = pins.iter().map(|stored| &**stored).find(|stored| pin.retries(stored));
@@ -127,6 +128,8 @@ impl PinService {
             .await
     }
 
+    /// Returns the edits that store `pin`, given the currently stored `pins`. Fails if the stored version is
+    /// no longer `previous`, or if a new or larger pin exceeds a limit.
     fn plan_put(
         &self,
         tenant: &Tenant,
@@ -164,6 +167,7 @@ impl PinService {
         let check = |limit: Limit, unit: &str, amount: fn(&Pin) -> u64| {
             let others = || all.iter().copied();
             let of_alerts: u64 = others().filter(|other| other.is_of_alert()).map(amount).sum();
+            // `share` names the pins whose limit is exceeded, and `room` is that limit.
             let (share, room) = if !limit.allows(others().map(amount).sum()) {
                 ("all pins", limit.value)
             } else if pin.is_of_alert() && !limit.allows(of_alerts.saturating_mul(2)) {
@@ -190,8 +194,10 @@ impl PinService {
         check(Limit::fixed(MEMORY_BYTES_MAX), "bytes of memory for the selectors", |pin| pin.memory_bytes)
     }
 
-    /// Deletes expired pins, measures those whose range has ended, and updates the metrics. One process of a cluster should be
-    /// active; the others only reset their metrics.
+    /// Deletes expired pins, measures the pins whose range has ended, and updates the metrics.
+    ///
+    /// One process of a cluster should be active; the others only reset their metrics. `reported` keeps,
+    /// between calls, the tenants whose metrics this process has set.
     pub fn maintain<'a>(&'a self, is_active: bool, reported: &'a mut Vec<Tenant>) -> BoxFuture<'a, ()> {
         Box::pin(async move {
             if !is_active {
@@ -210,11 +216,13 @@ impl PinService {
         })
     }
 
-    /// Sends no request unless a pin has changed, has expired or must be measured.
+    /// Maintains the pins of one tenant. Sends no request unless a pin has changed, has expired or must be
+    /// measured.
     async fn maintain_tenant(&self, tenant: &Tenant, version: u64) -> Result<()> {
         let (now_ms, confirmed_ms) = (self.now_ms(), self.confirmed_ms());
         let (_, mut pins) = self.store.read_listed(tenant, version).await?;
         if pins.iter().any(|pin| pin.expires_ms <= confirmed_ms) {
+            // Every change removes the expired pins, even a change without edits.
             self.store.change(tenant, confirmed_ms, &|_| Ok(Vec::new())).await?;
             pins.retain(|pin| pin.expires_ms > confirmed_ms);
         }

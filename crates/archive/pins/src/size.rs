@@ -25,7 +25,7 @@ const TIMEOUT: Duration = Duration::from_secs(60);
 /// The unrestricted stores of all signals.
 pub type Stores = PerSignal<Arc<dyn Select>>;
 
-/// Sets the sizes of `pin`.
+/// Sets `bytes` and `memory_bytes` of `pin`.
 pub async fn measure(stores: &Stores, budget: &ByteBudget, tenant: &Tenant, pin: &mut Pin) -> Result<()> {
     let compiled = pin.clone();
     let (rows, memory_bytes) = compile_in_turn(tenant, move || compile_within_limit(&compiled)).await?;
@@ -37,6 +37,8 @@ pub async fn measure(stores: &Stores, budget: &ByteBudget, tenant: &Tenant, pin:
     Ok(())
 }
 
+/// Compiles `pin` into selections, and returns them with their estimated memory. The memory of the queries is
+/// checked against the limit before the pin is compiled.
 fn compile_within_limit(pin: &Pin) -> Result<(PerSignal<PinnedRows>, u64)> {
     let mut bytes = TEXT_FACTOR * serde_json::json!(pin).to_string().len() as u64;
     for (_, query) in pin.subjects.queries() {

@@ -174,6 +174,7 @@ pub fn unit_ns(unit: &str) -> Option<i64> {
 pub fn go_duration_text(ns: i64) -> String {
     let sign = if ns < 0 { "-" } else { "" };
     let abs = ns.unsigned_abs();
+    // Formats `value / unit` as a decimal without trailing zeros. `unit` is a power of ten.
     let fraction = |value: u64, unit: u64| -> String {
         let (whole, part) = (value / unit, value % unit);
         if part == 0 {

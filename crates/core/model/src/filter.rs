@@ -86,6 +86,8 @@ impl KeySet {
             let mut count = 0;
             for (position, key) in (start..).zip(keys) {
                 let (word, bit) = self.0.mark(key);
+                // Every position is written, but `count` advances only if its bit is set. Otherwise the next
+                // position overwrites it.
                 marked[count % MARKED_TOGETHER] = position;
                 count += (self.0.marks[word] >> bit & 1) as usize;
             }

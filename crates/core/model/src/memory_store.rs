@@ -199,6 +199,7 @@ fn order(runs: &mut [Run], selection: &Selection, random: &mut Option<Random>) {
             runs.swap(at, other);
         }
     }
+    // A run's bound covers all runs after it, so the bounds are computed from the last run backwards.
     let mut bound = match selection.direction {
         Direction::Backward => selection.range.start_ns,
         Direction::Forward => selection.range.end_ns,

@@ -81,6 +81,8 @@ impl PinnedRows {
         let mut ranges: Vec<TimeRange> = whole.map(|one| one.range).collect();
         ranges.sort_by_key(|range| range.start_ns);
         let run_end_ns = run.max_ns.saturating_add(1);
+        // Sums the length of the union of the ranges within the run. `counted_until_ns` keeps overlapping
+        // ranges from counting twice.
         let (mut counted_until_ns, mut pinned_ns) = (run.min_ns, 0u64);
         for range in ranges {
             let (start_ns, end_ns) = (range.start_ns.max(counted_until_ns), range.end_ns.min(run_end_ns));

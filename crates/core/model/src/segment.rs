@@ -1,8 +1,12 @@
 //! Segments: samples that are not stored, but interpolated linearly between two stored samples
 //! (`docs/internals/format/batch.md`).
 //!
-//! The later of the two samples describes the segment in its metadata. So the description stays with its series through
-//! compactions, deletions and copies, and nothing is ever interpolated where no segment says so.
+//! The later of the two samples describes the segment in its metadata. So the description stays with its
+//! series through compactions, deletions and copies, and nothing is ever interpolated where no segment says
+//! so.
+//!
+//! For example, a segment with a `count` of 3 between the stored values 10 at 0 s and 50 at 60 s stands for
+//! the values 20, 30 and 40 at 15 s, 30 s and 45 s.
 
 use crate::labels::Labels;
 use crate::row::RowRef;
@@ -28,7 +32,7 @@ pub struct Segment {
     pub end_ns: i64,
     /// Number of samples between them.
     pub count: u32,
-    /// Interval of the rule that has made the segment.
+    /// Interval of the rule that created the segment.
     pub interval_ns: i64,
     /// Whether a decrease from the start to the end may be a counter reset. The interpolated samples then
     /// keep the start value, because each decreasing sample would count as another reset.
@@ -95,6 +99,7 @@ impl Segment {
     /// Number of samples after the start and before the end that are not later than `ts_ns`.
     pub fn count_until(&self, ts_ns: i64) -> u32 {
         let offset_ns = ts_ns.clamp(self.start_ns, self.end_ns) - self.start_ns;
+        // The division gives an estimate. The loops correct it, because `time_ns` rounds to milliseconds.
         let mut count = (offset_ns / self.spacing_ns()).min(i64::from(self.count)) as u32;
         while count > 0 && self.time_ns(count) > ts_ns {
             count -= 1;
@@ -120,9 +125,10 @@ impl Segment {
 /// For each of the ascending `times_ns` of a series, returns the segment that leads to it from the previous sample, if there is
 /// one.
 ///
-/// A segment counts only if both of its ends are stored, so it never bridges deleted or expired samples. Samples that are stored
-/// within a segment, for example from a copy of the original data, replace the interpolated ones. Where segments overlap, the one with
-/// the most samples counts, because the others were made of a part of the same samples that was sent again.
+/// A segment counts only if both of its ends are stored, so it never bridges deleted or expired samples.
+/// Samples that are stored within a segment, for example from a copy of the original data, replace the
+/// interpolated ones. Where segments overlap, the one with the most samples wins, because the others were
+/// built when some of the same samples were sent again.
 pub fn locate(segments: &[Segment], times_ns: &[i64]) -> Vec<Option<Segment>> {
     let mut located: Vec<Option<Segment>> = vec![None; times_ns.len()];
     let rank = |segment: &Segment| (segment.count, !segment.may_hide_reset, segment.interval_ns);

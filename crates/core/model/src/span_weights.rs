@@ -42,7 +42,8 @@ impl SpanWeights {
         })
     }
 
-    /// Weight of a span whose columns have the trace states and the attribute.
+    /// Returns the weight of a span in columnar form. The columns must include the trace states and the
+    /// attribute.
     #[inline]
     pub fn of_span(&self, origin: &Origin, span: SpanRef<'_>) -> f64 {
         self.weight(span.details().map_or("", |details| &details.trace_state), |name| {

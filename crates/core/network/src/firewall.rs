@@ -84,6 +84,7 @@ impl Firewall {
         self.allowed(found).map_err(|error| Refusal(error.to_string()).into())
     }
 
+    /// Removes the blocked addresses. Fails only if that leaves none.
     fn allowed(&self, mut addresses: Vec<SocketAddr>) -> Result<Vec<SocketAddr>> {
         let mut refusal = None;
         addresses.retain(|address| self.check(address.ip()).map_err(|error| refusal = Some(error)).is_ok());
@@ -130,10 +131,12 @@ fn destination(address: IpAddr) -> IpAddr {
 fn is_private(address: IpAddr) -> bool {
     match address {
         IpAddr::V4(address) => {
+            // The network 0.0.0.0/8, and link-local multicast.
             let is_local = matches!(address.octets(), [0, ..] | [224, 0, 0, _]);
             is_local || address.is_private() || address.is_loopback() || address.is_link_local()
         }
         IpAddr::V6(address) => {
+            // Multicast with interface-local or link-local scope. The mask ignores the flag bits.
             let is_local_multicast = matches!(address.segments()[0] & 0xff0f, 0xff01 | 0xff02);
             is_local_multicast
                 || address.is_unique_local()

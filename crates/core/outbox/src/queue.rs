@@ -1,4 +1,12 @@
 //! A disk queue of records that are waiting to be sent to servers.
+//!
+//! The records are stored once, in a WAL, and each server has its own position in it. A sender gets records
+//! with `read`, and advances its position with `confirm`. Once a second, `maintain` saves the positions and
+//! removes the segments that all servers have confirmed.
+//!
+//! A server that is removed from the configuration may keep its position for ten minutes. An `Absence` then
+//! records the range of positions that were appended while it was gone, and `read` skips these records if the
+//! server returns.
 
 use crate::absence::{self, Absence, Absences};
 use crate::positions::{self, Positions};
@@ -61,6 +69,7 @@ struct Inner {
 
 #[derive(Debug)]
 struct Disk {
+    /// Disk space that is set aside so that files can be replaced on a full disk.
     reserve: Reserve,
     /// Whether the queue is closed. Another process may then be using the directory.
     is_closed: bool,
@@ -71,6 +80,7 @@ struct Servers {
     /// First record that each server has not confirmed.
     positions: Positions,
     absences: Absences,
+    /// Whether the positions file is up to date.
     is_saved: bool,
     /// Whether the servers have been set. No segment is removed before then.
     are_known: bool,
@@ -85,7 +95,8 @@ impl Servers {
         self.absences.get(name).is_some_and(|absence| absence.until.is_none())
     }
 
-    /// Replaces the servers as [`Queue::set_servers`] says. Returns the removed servers, and whether a new one takes their place.
+    /// Replaces the servers as [`Queue::set_servers`] describes. Returns the removed servers with their
+    /// positions, and whether `names` has a new server to take their place.
     fn replace(&mut self, names: &[String], end: Position) -> (Positions, bool) {
         let (mut gone, mut has_servers) = (Positions::new(), false);
         for (name, at) in &self.positions {
@@ -96,11 +107,14 @@ impl Servers {
                 }
             }
         }
+        // The position at which new servers start.
         let new = gone.values().min().copied().unwrap_or(if has_servers { end } else { START });
         let has_new = names.iter().any(|name| !self.positions.contains_key(name));
         self.positions.retain(|name, _| !gone.contains_key(name));
         for name in names {
             let at = *self.positions.entry(name.clone()).or_insert(new);
+            // A server that returns ends its absence here. The absence is dropped once the server's position
+            // has passed it.
             let Some(absence) = self.absences.get_mut(name) else { continue };
             let until = *absence.until.get_or_insert(end);
             if at >= until {
@@ -113,7 +127,8 @@ impl Servers {
         (gone, has_new)
     }
 
-    /// Keeps the position of a removed server.
+    /// Keeps the position `at` of a removed server, and starts an absence at `end`. Earlier absences that the
+    /// server has not passed yet are carried over.
     fn keep(&mut self, name: &str, at: Position, end: Position) {
         let last = self.absences.remove(name).into_iter();
         let ranges =
@@ -318,7 +333,8 @@ impl Queue {
         (self.0.wal.reader(start), self.0.end.subscribe())
     }
 
-    /// The next record for `server`. `end` is an earlier result of [`Queue::end`].
+    /// Reads the next record for `server`, skipping those that were appended during its absences. `end` is an
+    /// earlier result of [`Queue::end`].
     pub(crate) fn read(&self, server: &str, reader: &mut Reader, end: Position) -> Result<Option<Bytes>> {
         let absence = self.0.servers.lock().absences.get(server).cloned();
         let mut reading = self.0.reading.lock();
@@ -444,8 +460,9 @@ impl Queue {
         })
     }
 
-    /// Replaces each record of `segment` by what `change` returns, to make it smaller. Returns `false`
-    /// without a change if a server reads the segment, or if it is the newest. Does blocking disk I/O.
+    /// Replaces each record of `segment` by the result of `change`, to make the segment smaller. Returns
+    /// `false` without a change if a server is reading the segment, or if it is the newest. Does blocking
+    /// disk I/O.
     ///
     /// # Errors
     /// [`ErrorKind::Unavailable`] when the disk fails. Nothing has changed then.

@@ -1,4 +1,13 @@
 //! Assigns one name to each database that services call, based on its product, host and port.
+//!
+//! Callers describe the same database in different ways, so `DatabaseNames::new` compares all descriptions.
+//! `Surroundings::name_of` then takes the first of these names that is available and unambiguous:
+//!
+//! - The service that sends logs and is named after the host, or else after the product.
+//! - The peer service or schema, if the host is unknown.
+//! - The product, if the database is local.
+//! - The host.
+//! - The host with the port.
 
 use crate::address::{ip_of, is_local, service_label, with_port};
 use crate::software::Software;
@@ -68,6 +77,7 @@ impl Database {
         (if is_local(&self.host) { "localhost" } else { &self.host }, &self.port)
     }
 
+    /// Whether both descriptions can refer to the same database. An empty host or port matches any other.
     fn may_be(&self, other: &Self) -> bool {
         let ((host, port), (other_host, other_port)) = (self.address(), other.address());
         let fits = |a: &str, b: &str| a == b || a.is_empty() || b.is_empty();
@@ -76,6 +86,7 @@ impl Database {
 
     /// A TraceQL condition that matches the spans whose attributes have this description of a database.
     pub(crate) fn condition(&self) -> String {
+        // Builds the condition that any of the attributes in `rows` has any of the `values`.
         let any = |rows: &[Names], values: &[String]| {
             let names = rows.iter().copied().flatten();
             let all = names.flat_map(|name| values.iter().map(move |value| format!("span.{name} = {value}")));
@@ -112,9 +123,11 @@ impl DatabaseNames {
             by_product.entry(database.product()).or_default().push(database);
             by_host.entry(database.address().0).or_default().push(database);
         }
+        // The products and the hosts that have more than one database.
         let [several_of_product, several_on_host] = [&by_product, &by_host].map(|groups| {
             BTreeSet::from_iter(groups.iter().filter(|group| !are_one(group.1)).map(|group| *group.0))
         });
+        // For each product, the logging service that is named after it, or `None` if there are several.
         let mut servers: BTreeMap<&str, Option<&str>> = BTreeMap::new();
         for name in logging.iter().filter(|name| !name.contains("exporter")) {
             if let Some(software) = Software::of_name(name).filter(|software| !software.product.is_empty()) {
@@ -145,6 +158,7 @@ impl DatabaseNames {
     /// A TraceQL condition for the spans that call the database `name`; `None` if there is no such database.
     pub fn calls_to(&self, name: &str) -> Option<String> {
         let own = self.0.iter().filter(|(_, own)| *own == name).map(|(database, _)| {
+            // If all databases of this system have this name, a condition on the system alone is enough.
             let mut alike = self.0.iter().filter(|(other, _)| other.system == database.system);
             if !database.system.is_empty() && alike.all(|(_, other)| other == name) {
                 return Database::new([&database.system, "", ""], &database.system).condition();

@@ -1,9 +1,12 @@
 //! Accounts for the memory that objects hold, by tenant and kind.
 //!
-//! The limit for one kind is lower than the limit for the whole tenant, so that a tenant with too many alerts can still create the silence
-//! or change the rule that ends them. A tenant's limit is lower than the server's, and the last eighth of the server's limit is kept for
-//! tenants that use little. Alerts and silences also have a reserve beyond all this, so that no number of rules or dashboards can keep an
-//! alert from firing.
+//! The limits are fractions of `trefoil.object_memory`:
+//!
+//! - One kind of object of one tenant may use 1/2, and all objects of the tenant 3/4. So a tenant with too
+//!   many alerts can still create the silence or change the rule that ends them.
+//! - The last 1/8 is kept for tenants that use at most 1/64.
+//! - Alerts and silences also have reserves beyond these limits (`RESERVED_KINDS`), so that no number of
+//!   rules or dashboards can keep an alert from firing.
 
 use crate::{ObjectKind, Quotas};
 use base::metrics::{Gauge, Metric, Registry};
@@ -52,6 +55,7 @@ impl Ledger {
         self.tenants.get(tenant).map_or(0, |usage| usage[kind as usize])
     }
 
+    /// Checks that `tenant` may use `more` additional bytes for objects of `kind`.
     fn check_growth(&self, tenant: &Tenant, kind: ObjectKind, more: u64) -> Result<()> {
         let (all, things) = (self.limit_bytes, kind.plural());
         let of_kind = self.bytes_of(tenant, kind).saturating_add(more);
@@ -92,6 +96,8 @@ impl Ledger {
         let new = old - before + after;
         usage[kind as usize] = new;
         let (reserve, share) = (self.limit_bytes / 16, self.limit_bytes / 2);
+        // Only the first sixteenth of the limit that a tenant uses for a kind counts towards that kind's
+        // reserve.
         self.reserved[kind as usize] = self.reserved[kind as usize] - old.min(reserve) + new.min(reserve);
         if old <= share && new > share {
             tracing::warn!(
@@ -156,7 +162,7 @@ impl Charge {
         self.resize(self.bytes.saturating_add(more))
     }
 
-    /// Returns `less` bytes, at most the whole charge.
+    /// Releases `less` bytes, or the whole charge if that is smaller.
     pub fn shrink(&mut self, less: u64) {
         self.set(self.bytes.saturating_sub(less));
     }

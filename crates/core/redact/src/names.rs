@@ -83,6 +83,7 @@ pub fn secrecy(name: &[u8]) -> Option<Secrecy> {
     let mut endings = ENDINGS.iter().filter(|(ending, _)| ending.as_bytes().last() == Some(&last_letter));
     let (ending, secrecy) = endings.find(|(ending, _)| ends_with(ending))?;
     match secrecy {
+        // A command-line option such as `--token` is always followed by a secret.
         Secrecy::Possible if name.starts_with(b"-") => Some(Secrecy::Always),
         Secrecy::Possible => Some(Secrecy::Possible),
         _ if *ending == VARIABLE_ENDING && !name[..=last].ends_with(b"_PASS") => None,
@@ -99,7 +100,7 @@ fn is_flag(name: &[u8], ending: &str) -> bool {
     FLAG_WORDS.iter().any(|word| letters().eq(word.bytes().chain(ending.bytes())))
 }
 
-/// Whether the field names an object of Kubernetes, as `secret=ingress/shop-tls` does.
+/// Whether the field's value is the name of a Kubernetes object, as in `secret=ingress/shop-tls`.
 pub fn is_object_name(name: &[u8], value: &[u8]) -> bool {
     let is_label = |part: &[u8]| {
         part.first().is_some_and(u8::is_ascii_lowercase)

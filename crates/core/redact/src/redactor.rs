@@ -29,8 +29,9 @@ const VALUE_FIELDS: [&str; 8] =
 /// The field name used for list items that are known to be secret, because of the preceding item or the name of the list.
 const SECRET_ITEM: &str = "password";
 
-/// Replaces secrets by `REDACTED-` and a hash. Equal secrets stay equal and different ones different, so series do not merge and
-/// people can follow a value. The key of the hash is random and kept nowhere, so nobody can try guesses.
+/// Replaces each secret by `REDACTED-` and a hash. Equal secrets stay equal and different ones stay
+/// different, so series do not merge and people can follow a value. The key of the hash is random and never
+/// stored, so nobody can test guesses against a hash.
 pub struct Redactor {
     rules: Arc<Rules>,
     expressions: Vec<GoRegex>,
@@ -96,6 +97,8 @@ impl Redactor {
             return Cow::Owned(self.replacement(value));
         }
         let mut found = self.secrets(value);
+        // Some rules match only `name=value`, so a value that is a single word is also searched in that form.
+        // The ranges that are found are shifted back into `value`.
         let is_word = value.bytes().all(|byte| names::is_part(byte) || b"+/~=".contains(&byte));
         if is_word && !name.is_empty() && value.len() <= NAMED_VALUE_BYTES_MAX {
             let in_value = |at: usize| at.saturating_sub(name.len() + 1);
@@ -138,6 +141,7 @@ impl Redactor {
                 *value = Value::String(self.replacement(&number.to_string()));
             }
             Value::Array(values) => {
+                // `is_named` says that the previous item, such as `--password`, marks this item as a secret.
                 let mut is_named = false;
                 for value in values {
                     let names_next =
@@ -208,6 +212,7 @@ impl Redactor {
             return Ok(rows);
         }
         let (mut builder, mut body) = (RowColumnsBuilder::default(), Vec::new());
+        // The previous row's metadata and its redacted form, which is reused while the metadata repeats.
         let mut last = (LabelsRef::EMPTY, Labels::default());
         for row in rows.rows() {
             body.clear();
@@ -270,15 +275,19 @@ fn name_of_items(name: &str) -> &str {
     if names::secrecy(name.as_bytes()) == Some(Secrecy::Collection) { SECRET_ITEM } else { name }
 }
 
-/// The secret name in the field `name` or `key` of an object, such as a variable of a dashboard; empty if it has none.
+/// Returns the value of an object's field `name` or `key` if that value is a secret name, or else an empty
+/// string. For example, the dashboard variable `{"name": "db_password", "query": "x"}` gives `db_password`.
 fn subject<'a>(mut texts: impl Iterator<Item = (&'a str, &'a str)>) -> String {
     let named =
         texts.find(|(key, text)| matches!(*key, "name" | "key") && names::secrecy(text.as_bytes()).is_some());
     named.map(|(_, text)| text.to_owned()).unwrap_or_default()
 }
 
-/// Returns the name that decides whether the field `key` of the object `parent` is secret. `subject` is the secret name that the
-/// object has in its field `name` or `key`, if any.
+/// Returns the name that decides whether the field `key` of the object `parent` is secret. `subject` is the
+/// secret name that the object has in its field `name` or `key`, if any.
+///
+/// In `{"password": {"old": "x"}}`, the field `old` is judged as `password`. In `{"name": "db_password",
+/// "value": "x"}`, the field `value` is judged as `db_password`.
 fn deciding_name<'a>(parent: &'a str, subject: &'a str, key: &'a str) -> &'a str {
     let parent = name_of_items(parent);
     match key {

@@ -11,7 +11,8 @@ use std::sync::{Arc, OnceLock};
 /// The built-in rules.
 const DEFAULT_RULES: &str = include_str!("rules.toml");
 
-/// The meaning of `<start>` in the built-in rules.
+/// The expression that replaces `<start>` in the built-in rules. It matches what may precede a word: a word
+/// boundary, an underscore, an escape such as `%20` or `\u0020`, or the end of a colour code.
 const WORD_START: &str = r"(?:\b|_|\\[nrt]|\\u00[0-9a-fA-F]{2}|%(?:25)?[0-9a-fA-F]{2}|\[[0-9;]{0,24}m)";
 
 /// The ID of the rule that has no regular expression, because the scanner finds its secrets.
@@ -133,6 +134,7 @@ impl Rules {
 
     /// Returns the ranges of the secrets in `line` with the names of the rules that found them, in the order of the rules.
     pub fn find(&self, line: &str) -> Vec<(&str, Range<usize>)> {
+        // For each rule, whether it must run: it has no keywords, or one of them occurs in the line.
         let mut is_named: Vec<bool> = self.rules.iter().map(|rule| rule.text.keywords.is_empty()).collect();
         for keyword in self.keywords.find_overlapping_iter(line) {
             is_named[self.owners[keyword.pattern().as_usize()]] = true;
@@ -169,6 +171,7 @@ impl Rule {
         }
         let places = regex.captures_iter(line).map(|groups| {
             let whole = groups.get_match();
+            // Without a `secretGroup`, the secret is the first non-empty group, or else the whole match.
             let group = match self.text.secret_group {
                 0 => groups.iter().skip(1).flatten().find(|group| !group.is_empty()),
                 number => groups.get(number),
@@ -196,6 +199,7 @@ fn allowlists(first: Option<AllowlistText>, others: Vec<AllowlistText>) -> Resul
 }
 
 impl Allowlist {
+    /// Whether this list exempts the `secret` that `rule` found in `line`. `whole` is the whole match.
     fn allows(&self, rule: &str, line: &str, whole: &[u8], secret: &str) -> bool {
         let AllowlistText { condition, regex_target, stopwords, paths, commits, target_rules, .. } =
             &self.text;
@@ -208,7 +212,8 @@ impl Allowlist {
             _ => secret.as_bytes(),
         };
         let lower = secret.to_lowercase();
-        // For each kind of condition that the list has, whether it holds.
+        // For each kind of condition that the list has, whether it holds. Conditions on paths and commits
+        // never hold for a log line.
         let mut results = [
             (!self.regexes.is_empty()).then(|| self.regexes.iter().any(|regex| regex.is_match(target))),
             (!stopwords.is_empty())

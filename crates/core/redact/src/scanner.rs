@@ -25,6 +25,8 @@ pub fn find(text: &[u8]) -> Vec<Range<usize>> {
     scan(text, 0)
 }
 
+/// Scans `text`, from which `layer` layers of escapes have already been decoded. If it has colour codes, only
+/// the text without them is scanned.
 fn scan(text: &[u8], layer: usize) -> Vec<Range<usize>> {
     let mut scanner = Scanner { text, layer, ..Scanner::default() };
     if !scanner.scan_decoded(0..text.len(), decode::colour) {
@@ -43,14 +45,15 @@ struct Scanner<'t> {
     found: Vec<Range<usize>>,
     /// Number of open brackets. Between brackets, a value without quotes may have spaces.
     open: usize,
-    /// While the scanner is inside an object or list under a secret name, such as `"password": [1, 2]`, this
-    /// is what `open` was before its bracket.
+    /// The value of `open` before the opening bracket of an object or list under a secret name, such as
+    /// `"password": [1, 2]`. It is `None` outside such an object or list.
     secret_from: Option<usize>,
     /// Byte range of the secret name that `secret_from` belongs to.
     secret_name: Range<usize>,
     /// End of the last quoted string.
     string_end: usize,
-    /// Position of the quote that showed an earlier quote to be unpaired. All quotes between the two are escaped.
+    /// Position of the quote that revealed an earlier quote to be unpaired. All quotes between the two are
+    /// escaped, so no string starts before this position.
     stray_end: usize,
     /// End of the last part that was decoded for `\`, `%` and `&`.
     decoded_ends: [usize; 3],
@@ -85,7 +88,8 @@ impl Scanner<'_> {
         at + 1
     }
 
-    /// Reads the string whose double quote is at `at`.
+    /// Scans the string whose opening double quote is at `at`, and returns the position at which scanning
+    /// continues. The string may be the name of a field, or contain fields itself.
     fn string(&mut self, at: usize) -> usize {
         let content = at + 1..extent::closing_quote(self.text, at);
         // If a word directly follows the second quote, that quote opens a string, so the first quote was unpaired.
@@ -126,10 +130,13 @@ impl Scanner<'_> {
             (self.secret_from.is_some() && !names::is_reference(parent, text)).then_some(Secrecy::Always);
         // A closing bracket does not count, so that `"user[password]"` is found.
         let own = names::secrecy(text.strip_suffix(b"]").unwrap_or(text));
+        // A name that is certainly secret decides first, then an enclosing secret object, and then an
+        // ambiguous name.
         self.field(name, own.filter(|own| own.is_certain()).or(inherited).or(own)?)
     }
 
-    /// Decodes and scans the text around `at`, up to the nearest of `borders` on each side, unless that part was already scanned.
+    /// Decodes and scans the text around `at`, up to the nearest of `borders` on each side, unless that part
+    /// was already scanned. `kind` is the index of this type of escape in `decoded_ends`.
     fn scan_around(&mut self, at: usize, kind: usize, escape: Escape, borders: &[u8]) {
         if at < self.decoded_ends[kind] {
             return;
@@ -154,6 +161,7 @@ impl Scanner<'_> {
         true
     }
 
+    /// Records `place` as a secret if its value qualifies under `secrecy` and is not a placeholder.
     fn note(&mut self, place: Range<usize>, secrecy: Secrecy) {
         let value = &self.text[place.clone()];
         if secrecy.covers(value) && !prose::is_placeholder(value) {

@@ -38,7 +38,9 @@ pub(super) const FUNCTIONS: &[Function] = &[
     function("unixToTime", &[Text], None, |_, args| unix_to_time(text(args, 0))),
 ];
 
-/// Methods of `time.Time`. Go's templates cannot call those with several results, such as `Date` and `Zone`. The binary encodings
+/// Methods of `time.Time`. The receiver is `args[0]`, and the declared parameters follow it.
+///
+/// Go's templates cannot call methods with several results, such as `Date` and `Zone`. The binary encodings
 /// are left out.
 pub(super) const TIME_METHODS: &[Function] = &[
     function("Year", &[], None, |_, args| Ok(Value::Int(time(args, 0).year().into()))),
@@ -160,6 +162,8 @@ fn in_zone<'a>(args: &[Value<'a>], zone: TimeZone) -> Value<'a> {
     Value::Time(Rc::new(time(args, 0).with_time_zone(zone)))
 }
 
+/// Formats `time` as the Go expression that creates it, such as `time.Date(2024, time.March, 5, 0, 0, 0, 0,
+/// time.UTC)`.
 fn go_syntax(time: &ZonedDateTime) -> String {
     let zone = match time.time_zone().iana_name().unwrap_or_default() {
         "UTC" => "time.UTC".to_owned(),

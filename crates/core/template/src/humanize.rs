@@ -1,4 +1,4 @@
-//! Numbers in the forms that people read, with the rules of the templates of Prometheus and Alertmanager.
+//! Formats numbers for people to read, by the rules of Prometheus' and Alertmanager's templates.
 
 use crate::go::{format_float, parse_float};
 use crate::value::Value;
@@ -11,7 +11,7 @@ const SMALL: [&str; 8] = ["m", "u", "n", "p", "f", "a", "z", "y"];
 /// Converts an argument to a number. A duration is in seconds.
 ///
 /// # Errors
-/// Texts of Prometheus for a text that is no number, and for other types.
+/// A string that is not a number, or a value of another type. The error messages are those of Prometheus.
 pub fn to_float(value: &Value<'_>) -> Result<f64> {
     match value.underlying() {
         Value::Float(value) => Ok(*value),

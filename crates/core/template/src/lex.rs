@@ -226,6 +226,7 @@ impl Lexer<'_> {
 
     fn left_delim(&mut self) -> Result<State> {
         self.skip(LEFT.len());
+        // A trim marker has two bytes: the dash and one white space character.
         let marker = if has_left_trim_marker(self.rest()) { 2 } else { 0 };
         if self.rest()[marker..].starts_with("/*") {
             self.skip(marker);
@@ -404,6 +405,7 @@ impl Lexer<'_> {
         if !self.scan_number() {
             return Err(bad(self));
         }
+        // A sign directly after a number starts the imaginary part of a complex number, as in `1+2i`.
         if !matches!(self.peek(), Some('+' | '-')) {
             self.emit(Kind::Number);
             return Ok(());

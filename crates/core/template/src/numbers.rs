@@ -74,6 +74,7 @@ fn truncate_like_go(value: f64) -> i64 {
     if value.is_nan() || value >= 9_223_372_036_854_775_808.0 { i64::MIN } else { value as i64 }
 }
 
+/// Parses an integer, dropping the fraction of a plain decimal such as `3.7`. Returns 0 for invalid text.
 fn text_to_int(text: &str) -> i64 {
     let (whole, decimals) = text.split_once('.').unwrap_or((text, ""));
     let digits = whole.strip_prefix(['+', '-']).unwrap_or(whole);
@@ -161,6 +162,8 @@ impl Decimal {
         Some(Self { digits, exponent: self.exponent + other.exponent })
     }
 
+    /// Divides to `DIVISION_PLACES` decimal places, rounding halves away from zero. Returns `None` on
+    /// overflow or division by zero.
     fn div(self, other: Self) -> Option<Self> {
         let exponent = -Self::DIVISION_PLACES;
         let shift = self.exponent - other.exponent - exponent;
@@ -195,6 +198,7 @@ fn fold_decimals<'a>(
     exact: fn(Decimal, Decimal) -> Option<Decimal>,
     float: fn(f64, f64) -> f64,
 ) -> Result<Value<'a>> {
+    // The exact result, or `None` after an overflow, and the result as a float.
     let mut value = (Some(first), first.to_f64());
     for at in 0..args.len() {
         let next = to_float(args, at);

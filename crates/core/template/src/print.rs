@@ -170,7 +170,8 @@ impl Printer<'_, '_> {
         }
     }
 
-    /// Reads a number, or `*`, for which the next argument is the number.
+    /// Reads a width or a precision: a number, or `*`, which takes the number from the next argument. If that
+    /// argument is not a valid number, `bad` is printed.
     fn number(&mut self, rest: &mut &str, bad: &str) -> Option<i64> {
         if let Some(tail) = rest.strip_prefix('*') {
             *rest = tail;
@@ -327,6 +328,7 @@ fn integer(out: &mut String, value: i64, verb: char, spec: FormatSpec, arg: &Val
         (false, false, true) => " ",
         _ => "",
     };
+    // The minimum number of digits, which is reached by adding leading zeros.
     let expected = match (spec.precision, spec.width) {
         (Some(0), _) if value == 0 => return pad(out, "", FormatSpec { zero: false, ..spec }),
         (Some(precision), _) => precision,

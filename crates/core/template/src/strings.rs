@@ -1,4 +1,5 @@
-//! String functions. The functions for rules and notifications are built from the public ones here.
+//! String functions. The template functions of rules and notifications reuse the public functions of this
+//! file.
 
 use super::functions::{Context, Function, TEXT_BYTES_MAX, function, int, text, too_long};
 use super::value::Type::{Int, Text};
@@ -143,6 +144,7 @@ fn replace<'a>(text: &str, old: &str, new: &str, count: i64) -> Result<Value<'a>
     string_value(text.replacen(old, new, matches))
 }
 
+/// Returns the first `count` bytes of `text`, or the last `-count` bytes if `count` is negative.
 fn trunc(count: i64, text: &str) -> String {
     let length = text.len() as i64;
     if count < 0 && length.saturating_add(count) > 0 {
@@ -154,6 +156,8 @@ fn trunc(count: i64, text: &str) -> String {
     text.to_owned()
 }
 
+/// Returns the bytes from `start` to `end`. A negative `start` means the beginning. Otherwise, an `end` that
+/// is negative or too large means the end of `text`. Bounds that remain invalid give Go's error message.
 fn substr<'a>(start: i64, end: i64, text: &str) -> Result<Value<'a>> {
     let error =
         |bounds: String| Err(Error::invalid(format!("runtime error: slice bounds out of range {bounds}")));

@@ -197,8 +197,8 @@ impl Wal {
         Reader::new(Arc::clone(&self.0.directory), self.0.metrics.clone(), from)
     }
 
-    /// Replaces the payload of every record in `segment`, which must be older than the newest one, by what
-    /// `change` returns. Records keep their positions. Does blocking disk I/O.
+    /// Replaces the payload of every record in `segment` by the result of `change`. The segment must be older
+    /// than the newest one. Records keep their positions. Does blocking disk I/O.
     ///
     /// # Errors
     /// [`base::ErrorKind::Unavailable`] when the disk fails, [`base::ErrorKind::Invalid`] for the newest segment. Nothing has changed

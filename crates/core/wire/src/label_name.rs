@@ -10,7 +10,7 @@ use std::fmt::Write as _;
 /// leading digit gets the prefix `key_`. Names like `__reserved__` keep their double underscores.
 ///
 /// # Errors
-/// The translator's text for an empty name, and for a name of which only underscores remain.
+/// An empty name, or a name of which only underscores remain. The error messages are those of the translator.
 pub fn normalize(name: &[u8]) -> Result<Cow<'_, str>> {
     if let Some(text) = as_label_name(name) {
         return Ok(Cow::Borrowed(text));

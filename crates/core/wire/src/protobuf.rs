@@ -276,6 +276,8 @@ pub fn put_message(out: &mut Vec<u8>, number: u32, put: impl FnOnce(&mut Vec<u8>
         out[start - 1] = length as u8;
         return;
     }
+    // Encode the length at the end of `out`, which also grows `out`. Then shift the message to make room for
+    // the length in front of it, and drop the one byte that is left over.
     varint::put(out, length as u64);
     let (mut prefix, size) = ([0; 10], out.len() - start - length);
     prefix[..size].copy_from_slice(&out[start + length..]);

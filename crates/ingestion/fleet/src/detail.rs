@@ -80,7 +80,8 @@ pub struct DetailRequests {
     documents: Documents,
     clock: Clock,
     quotas: Quotas,
-    /// This state belongs to [`tenant_state::StateKind::DetailRequests`].
+    /// The state of each tenant, with the time of its last use in Unix milliseconds. This state belongs to
+    /// [`tenant_state::StateKind::DetailRequests`].
     tenants: Mutex<HashMap<Tenant, (i64, Arc<TenantState>)>>,
     /// The versions at the last listing.
     listed: Mutex<Versions>,
@@ -97,8 +98,9 @@ struct TenantState {
 
 #[derive(Clone, Debug)]
 struct CachedDocument {
-    /// The version in the listing before the document was read. A listing can lag behind the document, and versions can restart after a
-    /// loss.
+    /// The version that the listing showed before the document was read. The cache is valid while the listing
+    /// shows exactly this version or `version`, because a listing can lag behind the document, and versions
+    /// can restart after a loss.
     listed_version: u64,
     version: u64,
     stored: TenantDocument,
@@ -117,7 +119,8 @@ impl TenantDocument {
         serde_json::to_vec(self).map_err(|error| Error::bug("requests for detail").with_source(error))
     }
 
-    /// Drops the expired requests, and applies `change`. Returns also whether that has changed anything.
+    /// Drops the expired requests, and applies `change`. Returns its result, and whether `change` modified
+    /// the document.
     fn apply<T>(&mut self, now_ms: i64, change: &impl Fn(&mut Self) -> Result<T>) -> Result<(T, bool)> {
         self.requests.retain(|open| now_ms - open.created_ms < OPEN_MS);
         let before = self.clone();
@@ -129,8 +132,11 @@ impl TenantDocument {
         self.reported_ms.is_some_and(|reported_ms| now_ms - reported_ms < AGENTS_SILENCE_MS)
     }
 
-    /// Adds `new`, or the final part of its range that no open request covers. Returns the request that extends furthest. Each
-    /// origin may have `requests_max` requests, so that alerts leave room for people.
+    /// Adds `new`, without the leading part of its range that open requests already cover. Returns the added
+    /// request, or the open request that makes `new` unnecessary.
+    ///
+    /// Each origin may have `requests_max` requests, so that alerts leave room for users. At that limit, the
+    /// origin's oldest request is dropped if it is more than ten minutes old.
     fn add(&mut self, mut new: DetailRequest, requests_max: u64) -> Result<DetailRequest> {
         let now_ms = new.created_ms;
         // An uncovered part in the future does not justify a new request, or every refresh of a dashboard would create one.
@@ -209,7 +215,11 @@ impl DetailRequests {
         state.clone()
     }
 
-    /// Lets `change` see the document without its expired requests, and writes it if it has changed.
+    /// Applies `change` to the tenant's document without its expired requests, and writes the document if it
+    /// has changed.
+    ///
+    /// `change` first runs on a copy of the cached document, so that a call that changes nothing needs no
+    /// write. Otherwise it runs again on the stored document.
     async fn update<T>(
         &self,
         tenant: &Tenant,
@@ -285,7 +295,7 @@ impl DetailRequests {
         self.update(tenant, add).await
     }
 
-    /// Takes the report of the agent `name`, and returns the requests that it is to answer.
+    /// Records the report of the agent `name`, and returns the requests that the agent must answer.
     ///
     /// # Errors
     /// Errors of the bucket.
@@ -307,7 +317,8 @@ impl DetailRequests {
         Ok(requests)
     }
 
-    /// The open requests of `tenant`, with what the agents have sent that report to this node.
+    /// Returns the open requests of `tenant`, each with the counts of what agents have sent for it. Only
+    /// agents that report to this node are counted.
     ///
     /// # Errors
     /// Errors of the bucket.

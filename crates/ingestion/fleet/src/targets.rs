@@ -111,7 +111,8 @@ impl TargetRegistry {
         self.state.lock().tenants.remove(tenant);
     }
 
-    /// The current lists of the agents of `tenant`, and one with warnings about missing agents.
+    /// Returns the current target lists of the agents of `tenant`, followed by one list that holds only
+    /// warnings about missing agents.
     pub fn lists(&self, tenant: &Tenant, now_ms: i64) -> Vec<Arc<TargetList>> {
         let mut state = self.state.lock();
         state.sweep(now_ms);

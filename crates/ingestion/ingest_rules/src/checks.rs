@@ -29,7 +29,7 @@ fn optional(limit: u64) -> usize {
 pub struct LabelMeasures {
     /// The number of labels, and the bytes of the longest name and of the longest value.
     sizes: [usize; 3],
-    /// `None` without a metric name.
+    /// Whether the metric name ends in `_info`; `None` without a metric name.
     is_info_metric: Option<bool>,
 }
 
@@ -44,8 +44,8 @@ impl LabelMeasures {
     }
 }
 
-/// Checks the `new` labels and their `measures` against `limits`. A value above a limit is rejected only if it is also larger
-/// than in the `old` labels, because scrapes have limits of their own.
+/// Checks the `new` labels and their `measures` against `limits`. A count or length above its limit is
+/// rejected only if it is also larger than in the `old` labels, because scrapes have limits of their own.
 pub fn labels(
     signal: Signal,
     limits: &Limits,
@@ -96,7 +96,7 @@ fn log_labels(limits: &Limits, old: LabelsRef<'_>, new: LabelsRef<'_>) -> Result
     Err(Error::invalid(problem))
 }
 
-/// Checks the row of `batch` that was `old` and is `new` now.
+/// Checks a row of `batch` that rules have changed from `old` to `new`.
 pub fn row(batch: &Batch, limits: &Limits, old: RowRef<'_>, new: RowRef<'_>) -> Result<()> {
     match batch.signal() {
         Signal::Sample => Ok(()),

@@ -1,4 +1,12 @@
 //! Applies the rules of one signal to the streams of a batch.
+//!
+//! A `Plan` holds what the rules do to a stream based on its labels alone. It ends by keeping the stream,
+//! dropping it, or naming a rule that must see each row. `Evaluation::follow` carries out the plan, and
+//! `change_rows` runs such a rule. If the rule changes anything, the remaining rows are regrouped by their
+//! labels and queued in `pending`, and each group continues with a new plan from the next rule.
+//!
+//! The output batch is built only once something changes. `finish` then gives distinct timestamps to log
+//! lines that are identical.
 
 use crate::action::{Action, CompiledRule, RowChange, RowContext};
 use crate::checks::{self, LabelMeasures};
@@ -17,7 +25,7 @@ use push_admission::lines::Repeats;
 use push_admission::spans::AttributeTruncater;
 use std::collections::VecDeque;
 
-/// Rules may add this many bytes to a batch, and twice its size.
+/// Rules may grow a batch by this many bytes plus twice its original size.
 const GROWTH_BYTES: usize = 8 << 20;
 
 /// A batch after its rules.
@@ -65,7 +73,8 @@ struct Progress {
 #[derive(Clone, Copy)]
 struct RowOrigins<'p> {
     stream: StreamHasher<'p>,
-    /// An entry for each row; empty as long as no rule has changed one.
+    /// For each row, the hash of the line as it was pushed if a rule has removed or replaced part of it. The
+    /// slice is empty as long as no rule has changed a row.
     lines: &'p [Option<PushedLine>],
 }
 
@@ -88,6 +97,7 @@ pub struct Evaluation<'a> {
     weights: SpanWeights,
     effects: Vec<RuleEffect>,
     rejected: RejectedRows,
+    /// The lines in the result that rules may have made equal to others.
     changed: Vec<ChangedLine>,
     /// Number of rows in the result.
     kept_rows: usize,
@@ -109,7 +119,8 @@ fn builder_like(batch: &Batch) -> BatchBuilder {
 }
 
 impl<'a> Evaluation<'a> {
-    /// Begins to apply `rules`, which are some of `rule_count`.
+    /// Creates an evaluation of `rules`. They are a subset of `rule_count` rules, each of which gets an entry
+    /// in the effects.
     pub fn new(
         rules: &'a [CompiledRule],
         rule_count: usize,
@@ -136,7 +147,7 @@ impl<'a> Evaluation<'a> {
         }
     }
 
-    /// The result, in which equal lines have different times.
+    /// Returns the result, after giving identical log lines distinct timestamps.
     pub fn finish(self, repeats: Repeats) -> RuleOutcome {
         let batch = self.output.map_or_else(|| self.batch.clone(), BatchBuilder::build);
         let (batch, claims) = self.spacer.space(batch, &self.changed, repeats);
@@ -170,6 +181,7 @@ impl<'a> Evaluation<'a> {
         Ok(())
     }
 
+    /// Plans the rules from index `first` on for `stream`, whose labels are now `labels`.
     pub fn plan(&self, first: usize, labels: LabelsRef<'_>, stream: &BatchStream<'_>) -> Plan {
         Plan::new(
             self.rules,
@@ -217,6 +229,7 @@ impl<'a> Evaluation<'a> {
                 }
                 (PlanEnd::Drop(index), _) => self.discard(index, stream.row_count, stream.row_bytes()),
                 (PlanEnd::Rows(index), _) => {
+                    // If the rule has no effect on any row, the same stream continues with the next rule.
                     if !self.change_rows(index, (labels, pushed), stream, progress)? {
                         let mut next = self.plan(index + 1, labels, stream);
                         next.labels = next.labels.or_else(|| plan.labels.clone());
@@ -229,8 +242,9 @@ impl<'a> Evaluation<'a> {
         }
     }
 
-    /// Takes the rows of `stream` with `labels` into the result, and notes the lines that may have become equal. Spans have their ids,
-    /// and a series has one sample for each time.
+    /// Adds the rows of `stream` to the result under `labels`, and records the log lines that may have become
+    /// equal to others. Other signals need no such record: spans differ by their ids, and a series has one
+    /// sample per timestamp.
     fn keep_changed(&mut self, pushed: RowOrigins<'_>, stream: &BatchStream<'_>, labels: LabelsRef<'_>) {
         let first = self.kept_rows;
         if self.batch.signal().keeps_repeats() && pushed.stream.loses_labels(labels) {
@@ -260,7 +274,8 @@ impl<'a> Evaluation<'a> {
         let (labels, weights) = (labels.to_owned(), self.weights.clone());
         let context = RowContext { labels: &labels, kept_rate: progress.kept_rate, weights: &weights };
         let rate = if let Action::Sample(rate) = rule.action { Some(rate) } else { None };
-        // Rows that get other labels or another probability leave the stream.
+        // Rows that get other labels or another sampling probability leave the stream. `staying` collects the
+        // others, and remains `None` until a row is changed or dropped.
         let mut moved: IndexMap<Labels, (RowColumnsBuilder, PushedLines)> = IndexMap::new();
         let mut staying: Option<(BatchBuilder, PushedLines)> = None;
         for (at, (row, is_selected)) in stream.rows().zip(selected).enumerate() {
@@ -310,7 +325,7 @@ impl<'a> Evaluation<'a> {
         Ok(true)
     }
 
-    /// Lets rows that have left their stream wait for further rules.
+    /// Queues the rows that have left their stream for the remaining rules.
     fn add_moved(&mut self, moved: IndexMap<Labels, (RowColumnsBuilder, PushedLines)>, progress: Progress) {
         let (mut batch, mut all_lines) = (builder_like(self.batch), Vec::new());
         for (labels, (rows, lines)) in moved {
@@ -320,7 +335,11 @@ impl<'a> Evaluation<'a> {
         self.pending.push_back((batch.build(), all_lines, progress));
     }
 
-    /// Applies one rule to a selected row, and counts the effect. Returns `None` if the row is dropped or rejected.
+    /// Applies one rule to a selected row, and counts the effect. Returns `None` if the row is dropped or
+    /// rejected.
+    ///
+    /// `common_labels` are the stream's labels after this rule. If they are `None`, every selected row is
+    /// dropped.
     fn change_row(
         &mut self,
         index: usize,
@@ -388,6 +407,8 @@ impl<'a> Evaluation<'a> {
         self.rejected.rows += rows;
     }
 
+    /// Counts `bytes` that the rule `index` has added to the batch, and fails if the batch has grown too
+    /// much.
     fn grow(&mut self, index: usize, bytes: usize) -> Result<()> {
         self.added_bytes += bytes;
         let bytes_max = GROWTH_BYTES + 2 * self.batch.bytes().len();

@@ -1,9 +1,13 @@
 //! Keeps identical log lines distinct, whether the sender repeated them or rules made them identical.
 //!
-//! The store deduplicates identical rows, and many logs have second or millisecond resolution. So a line that equals another one gets the
-//! next free nanosecond from a [`Table`]. A per-request table first separates the lines of that request and preserves their order. A
-//! long-lived table, kept for some minutes, then separates them from the lines of other requests, and gives a retry the same timestamps. If
-//! that table has no entry, the timestamps from the per-request table apply, so a forgotten request is still not stored twice.
+//! The store deduplicates identical rows, and many logs have second or millisecond resolution. So a line that
+//! equals another one gets the next free nanosecond from a [`Table`]: three identical lines at time `t`
+//! become `t`, `t + 1` and `t + 2`. This happens in two steps:
+//!
+//! - A per-request table separates the lines of that request and preserves their order (`space_in_request`).
+//! - A long-lived table, kept for some minutes, separates them from the lines of other requests, and gives a
+//!   retry the same timestamps. If that table has no entry, the timestamps from the first step apply, so a
+//!   forgotten request is still not stored twice.
 //!
 //! The nodes of a cluster share the long-lived table through [`claims`].
 
@@ -59,6 +63,7 @@ struct Line {
     at: usize,
     /// Fingerprint of its stream.
     stream: u64,
+    /// The hash of the line without its time, and the timestamp that it currently has.
     place: Place,
     /// The time before any move.
     sent_ns: i64,
@@ -117,7 +122,7 @@ impl LineSpacer {
         (with_times(&batch, time_ns), claims)
     }
 
-    /// The `changed` lines of `batch`, or all of its lines.
+    /// Returns all lines of `batch` if `takes_all` is set, and otherwise only the `changed` ones.
     fn lines(&self, batch: &Batch, changed: &[ChangedLine], takes_all: bool) -> Vec<Line> {
         let (mut lines, mut changed, mut first) = (Vec::new(), changed.iter().peekable(), 0);
         for stream in batch.streams() {
@@ -144,7 +149,8 @@ impl LineSpacer {
     }
 }
 
-/// Whether two rows of `batch` are equal. The usual push needs neither a hash nor memory for that.
+/// Whether two rows of `batch` are equal. The usual push has few streams, all distinct, each with strictly
+/// ascending timestamps. It is recognised without hashing or allocating.
 fn has_equal_rows(batch: &Batch) -> bool {
     let is_plain = |(at, stream): (usize, BatchStream<'_>)| {
         at < COMPARED_STREAMS_MAX
@@ -164,7 +170,8 @@ fn has_equal_rows(batch: &Batch) -> bool {
     rows.windows(2).any(|pair| pair[0] == pair[1])
 }
 
-/// Gives each repeat its own id, and marks every line whose content is repeated.
+/// Gives each repeat its own id, unless `repeats` says that repeats are copies of one line. Sets `may_recur`
+/// on every line whose content is repeated.
 fn identify_repeats(lines: &mut [Line], repeats: Repeats) {
     let mut counts = HashMap::<u64, u64>::default();
     let mut first_ids = HashMap::<Place, u64>::default();
@@ -183,14 +190,16 @@ fn identify_repeats(lines: &mut [Line], repeats: Repeats) {
     }
     for line in lines.iter_mut().filter(|line| repeated.contains(&line.place.0)) {
         line.may_recur = true;
-        // Only the lines of its own stream identify a request, because a collector may join it with those of other senders.
+        // The request is identified only by the lines of the same stream, because a collector may combine
+        // them with lines from other senders.
         if repeats == Repeats::AcrossRequests {
             line.id = mix(line.id, stream_hashes.get(&line.stream).copied().unwrap_or(0));
         }
     }
 }
 
-/// Separates the `lines` of one request. A line also moves along with the line before it that had the same stream and time.
+/// Gives the identical `lines` of one request distinct timestamps. To preserve the order, a line never gets
+/// an earlier timestamp than a preceding line that was sent with the same stream and time.
 fn space_in_request(lines: &mut [Line]) {
     let (mut table, mut latest_ns) = (Table::default(), HashMap::<(u64, i64), i64>::default());
     for line in lines {
@@ -200,7 +209,8 @@ fn space_in_request(lines: &mut [Line]) {
     }
 }
 
-/// `batch` with the times that `time_ns` gives for the position, the labels and the content of each row.
+/// Copies `batch` with new timestamps. `time_ns` gets the position, the labels and the content of each row,
+/// and returns its timestamp.
 fn with_times(batch: &Batch, mut time_ns: impl FnMut(usize, LabelsRef<'_>, RowRef<'_>) -> i64) -> Batch {
     let mut output = BatchBuilder::new(batch.tenant().clone(), batch.signal(), batch.received_ns());
     output.reserve(batch.bytes().len());
@@ -223,7 +233,10 @@ pub struct StreamHasher<'a> {
 }
 
 impl StreamHasher<'_> {
-    /// Notes that a rule turns the row `old` into `new`. `pushed` is the result for the rules before it.
+    /// Returns the hash of the line as it was pushed, once a rule has removed or replaced part of it. Returns
+    /// `None` while rules have only added metadata.
+    ///
+    /// The current rule turns the row `old` into `new`, and `pushed` is the result for the rules before it.
     pub fn note_change(
         &self,
         pushed: Option<PushedLine>,
@@ -235,7 +248,8 @@ impl StreamHasher<'_> {
         pushed.or_else(|| (!loses_nothing).then(|| self.pushed(old)))
     }
 
-    /// Whether lines of other streams can become equal to those that get the `labels`.
+    /// Whether `labels` lacks one of the stream's original pairs, so that its lines can become equal to those
+    /// of other streams.
     pub fn loses_labels(&self, labels: LabelsRef<'_>) -> bool {
         !contains(labels, self.labels)
     }

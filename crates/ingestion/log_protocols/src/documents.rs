@@ -1,4 +1,9 @@
 //! Turns the items of a request into log lines, grouped by stream.
+//!
+//! `DocumentsBuilder::add_line` flattens an item's envelope and JSON document into `Fields`, which picks out
+//! the message, time, level, trace ids and labels. The message becomes the log line, and the other fields
+//! become structured metadata. If the document has no message, or its fields cannot all become metadata, the
+//! whole document becomes the log line.
 
 use crate::fields::{FIELDS_MAX, Fields};
 use crate::mapping::{FIRST_LABEL, FieldMapping, MESSAGE, SPAN_ID, TRACE_ID};
@@ -51,7 +56,9 @@ pub struct Line {
     /// `None` for a document without a time, until [`crate::RepeatTracker`] gives it one.
     pub(crate) ts_ns: Option<i64>,
     pub(crate) has_id: bool,
+    /// The range in `Documents::bytes` with the line's metadata and text.
     pub(crate) bytes: Range<usize>,
+    /// The range in `Documents::pair_lens` with the line's metadata pairs.
     pairs: Range<usize>,
 }
 
@@ -136,7 +143,7 @@ impl<'m> DocumentsBuilder<'m> {
         )))
     }
 
-    /// Ends the current item, which an error in `result` rejects.
+    /// Ends the current item. If `result` is an error, the item is recorded as rejected.
     pub(crate) fn end_item(&mut self, result: base::Result<()>) -> Result<(), WireError> {
         if let Err(reason) = result {
             self.documents.rejections.add(self.documents.item_count, 400, reason.message());
@@ -162,6 +169,8 @@ impl<'m> DocumentsBuilder<'m> {
         if fields.is_cut {
             return Err(Error::invalid(format!("the event has more than {FIELDS_MAX} fields; send fewer")));
         }
+        // The message must come from the content, so an envelope field with such a name stays an ordinary
+        // field.
         fields.release(MESSAGE);
         let envelope_count = fields.list.len();
         let whole = match content {
@@ -198,7 +207,8 @@ impl<'m> DocumentsBuilder<'m> {
         Ok(())
     }
 
-    /// Level, trace and the first `count` fields, ascending by name.
+    /// Returns the structured metadata of a line, sorted by name: the level, the trace and span ids, and the
+    /// ordinary fields among the first `count`.
     ///
     /// # Errors
     /// A field has no valid name, or two with different values get the same name.
@@ -207,7 +217,8 @@ impl<'m> DocumentsBuilder<'m> {
         for field in fields.others(count) {
             pairs.push((normalize(&field.name)?, &field.value));
         }
-        // Where metadata are not allowed, a whole document still has these fields.
+        // If the tenant allows no metadata, these pairs are left out for a document that is stored whole,
+        // because it still contains them.
         if self.mapping.metadata_pairs_max > 0 || count >= fields.list.len() {
             let level = fields.level.map(str::as_bytes);
             let found = [

@@ -1,4 +1,8 @@
 //! The fields of one item, with the names of nested objects joined by dots.
+//!
+//! A slot is a role that a field can have: the message, the time, the level, a trace or span id, or one of
+//! the labels. The `FieldMapping` gives each known field name a rank for its slots. `Fields::add` keeps, for
+//! each slot, the valid field with the lowest rank.
 
 use crate::json::{self, Value};
 use crate::mapping::{FIRST_LABEL, FieldMapping, LEVEL, MESSAGE, TIME};
@@ -42,9 +46,10 @@ pub struct Fields<'a> {
 }
 
 impl<'a> Fields<'a> {
-    /// With `ts_ns`, no field is taken as the time.
+    /// Creates an empty set of fields. If `ts_ns` is given, no field is taken as the time.
     pub fn new(mapping: &'a FieldMapping, ts_ns: Option<i64>) -> Self {
         let mut chosen = vec![None; FIRST_LABEL + mapping.labels.len()];
+        // No field can beat rank 0, and the position `usize::MAX` refers to no field.
         chosen[TIME] = ts_ns.map(|_| (0, usize::MAX));
         Self {
             mapping,

@@ -1,8 +1,9 @@
 //! A reserve that keeps ingesting the other services' data while one service uses up the tenant's rate limit.
 //!
 //! Only pushes above the limit are examined. The amount that each service sent in the last seconds shows
-//! which one is the cause. The other services' streams are stored from a reserve, which is a fifth of the
-//! limit. Their sender repeats the push, and the store keeps each row once.
+//! which one is the cause. The other services' streams are stored from a reserve, which is a token bucket
+//! with a fifth of the limit. When the sender retries the push, the store deduplicates the rows that it
+//! already has.
 
 use crate::RateLimit;
 use hashbrown::HashMap;
@@ -60,6 +61,7 @@ impl RateReserve {
         batch
             .streams()
             .for_each(|stream| *reserve.wanted.entry(owner(&stream)).or_default() += size(&stream));
+        // With exponential decay, a steady rate builds up a demand of that rate times `WINDOW_S`.
         let large = LARGE * limit.per_second * WINDOW_S;
         let mut refused = Vec::new();
         for (position, stream) in batch.streams().enumerate() {
@@ -75,6 +77,8 @@ impl RateReserve {
 }
 
 impl Reserve {
+    /// Refills the tokens and decays the demands for the time since the last update. If there are too many
+    /// services, those with little demand are forgotten.
     fn pass_time(&mut self, limit: RateLimit, now_ns: i64) {
         let passed_s = now_ns.saturating_sub(self.updated_ns).max(0) as f64 / 1e9;
         self.updated_ns = now_ns;

@@ -137,12 +137,17 @@ impl State {
         1.0 / (self.peers + 1) as f64
     }
 
-    /// The fraction of a limit left for this distributor when each peer gets its demand, capped at this distributor's own share.
+    /// Returns the fraction of a limit that this distributor may use, by max-min fairness.
+    ///
+    /// Peers with small demands get what they demand, and the rest is split equally between this distributor
+    /// and the busier peers. For example, with two peers that demand 0.1 and 0.6, this distributor gets (1 -
+    /// 0.1) / 2 = 0.45.
     fn fraction(&self, key: &RateKey, now_ns: i64) -> f64 {
         if !(0..VALID_NS).contains(&now_ns.saturating_sub(self.answered_ns)) {
             return self.equal_share();
         }
         let demands = self.answers.get(key).map_or(&[][..], Vec::as_slice);
+        // Each peer that has not answered is assumed to use an equal share.
         let mut left = 1.0 - self.peers.saturating_sub(self.answer_count) as f64 * self.equal_share();
         let mut takers = demands.len() + 1;
         for demand in demands {

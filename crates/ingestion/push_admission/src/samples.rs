@@ -1,5 +1,10 @@
-//! Admission of samples, native histograms and exemplars: checks each series while the request is decoded and turns it into
-//! rows. Samples may arrive in any order of time.
+//! Admission of samples, native histograms and exemplars: checks each series while the request is decoded and
+//! turns it into rows. Samples may arrive in any order of time.
+//!
+//! The decoder calls `visit_series` for each series. That skips series from HA replicas that are not elected,
+//! checks the labels, and then adds the floats, histograms and exemplars. `visit_simple_series` is a fast
+//! path for a series with one float. If anything is unusual, it returns false and leaves the series to
+//! `visit_series`.
 
 mod ha_tracker;
 mod histogram;
@@ -83,7 +88,8 @@ pub struct SampleAdmission<'a> {
     accepts_any_replica: bool,
     is_repaired: Option<RepairTest<'a>>,
     has_deltas: bool,
-    /// Cluster and replica of the last series, and whether it was accepted. All series of a request mostly have the same.
+    /// Cluster and replica of the last series, and whether it was accepted. They are usually the same for all
+    /// series of a request.
     last_replica: (Vec<u8>, Vec<u8>, bool),
     candidate: Option<Candidate>,
     now_ns: i64,
@@ -168,7 +174,7 @@ impl<'a> SampleAdmission<'a> {
     /// Reserves memory for the series of a message of size `bytes`, which is also roughly the size of the resulting rows.
     #[must_use]
     pub fn expecting(mut self, bytes: usize) -> Self {
-        /// Bytes of a series with one sample in a message, at least.
+        /// The assumed minimum size in a message of a series with one sample.
         const SERIES_BYTES: usize = 100;
         let bytes = bytes.min(self.bytes_max);
         self.batch.reserve(bytes);
@@ -179,8 +185,9 @@ impl<'a> SampleAdmission<'a> {
 
     /// Admits the series of a message of remote write 1.0.
     ///
-    /// The generic decoders are compiled in the crate that calls them. That must be this one, because the crate of the handlers is
-    /// compiled for size, and would call a function for each label that they copy.
+    /// This wrapper exists because the generic decoders are compiled in the crate that calls them. The
+    /// handlers' crate is optimised for size, so there the decoders would call a function for each label that
+    /// they copy.
     ///
     /// # Errors
     /// Errors of [`write_v1::decode`].

@@ -51,8 +51,8 @@ struct Vote {
 }
 
 impl SenderClock {
-    /// Takes note of a push with a row of the time `row_ns`, which arrived at `now_ns`. Returns the time by which this server's clock
-    /// is behind, if that has changed.
+    /// Records a push that arrived at `now_ns` with a row of the time `row_ns`. If the estimate has changed,
+    /// returns how far this server's clock is behind, which is 0 once it appears correct again.
     pub fn observe(&self, row_ns: i64, now_ns: i64) -> Option<i64> {
         let ahead_ns = match row_ns.saturating_sub(now_ns) {
             ahead_ns if ahead_ns > AHEAD_MAX_NS && now_ns > NEVER_SET_NS => return None,

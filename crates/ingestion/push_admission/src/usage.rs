@@ -5,7 +5,7 @@ use hashbrown::HashMap;
 use model::Tenant;
 use parking_lot::Mutex;
 
-/// Tenants that are remembered.
+/// Number of tenants from which on a new tenant evicts those without recent samples.
 const TENANTS_MAX: usize = 100_000;
 
 /// Samples per second of each tenant.

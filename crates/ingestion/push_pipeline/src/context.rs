@@ -101,8 +101,8 @@ impl PushContext {
         &self.0.memory
     }
 
-    /// Whether a tenant may load old data without limits on age and rate. Where several tenants share a server, one could take the
-    /// share of the others.
+    /// Whether a tenant may load old data without limits on age and rate. `single-tenant` forbids it where
+    /// several tenants share a server, because one of them could take the share of the others.
     pub fn allows_backfill(&self, tenant: &Tenant) -> bool {
         match (self.0.limits)(tenant).backfill.as_str() {
             "always" => true,

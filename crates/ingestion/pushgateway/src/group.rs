@@ -146,6 +146,9 @@ impl Group {
     }
 
     /// Returns the group after `push`. If `families` is `None`, the push failed.
+    ///
+    /// The pushed families and the time metrics replace the families with the same keys. Other families stay,
+    /// unless a successful push replaces the whole group.
     pub(crate) fn after(
         old: Option<&Self>,
         push: &AdmittedPush,
@@ -182,6 +185,7 @@ impl Group {
             .parts
             .iter_mut()
             .for_each(|part| part.families.retain(|family| !replaced.contains(&*family.key)));
+        // Only the families that this push keeps are left at this point. Record when each of them was pushed.
         if let Some(old) = old.filter(|old| old.push_time_ms != group.push_time_ms) {
             group.earlier_push_times_ms =
                 group.families().map(|kept| (kept.key.clone(), old.pushed_ms(kept))).collect();
@@ -236,7 +240,7 @@ impl Family {
     }
 }
 
-/// The series of a batch that has one sample for each.
+/// Returns the labels and the value of each series in `batch`, which has one sample per series.
 fn series_of(batch: &Batch) -> Vec<(Labels, Value)> {
     let mut series = Vec::with_capacity(batch.stream_count());
     for stream in batch.streams() {

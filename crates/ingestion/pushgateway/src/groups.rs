@@ -1,4 +1,8 @@
-//! The groups of one tenant in memory, with their consistency and their quotas. Changes can be undone until they are confirmed.
+//! The groups of one tenant in memory, with their consistency checks and quotas.
+//!
+//! `apply` changes the groups at once, and saves the previous state of each in `undo`. `changed_records`
+//! returns the records that must be stored. After that, `confirm` makes the changes final, or `roll_back`
+//! restores the previous state.
 
 use crate::group::{AdmittedPush, Family, Group};
 use base::{Error, Result};
@@ -34,7 +38,7 @@ pub enum Change {
     Erase(Vec<Erasure>),
 }
 
-/// A group with its record.
+/// A group, with the JSON record in which it is stored.
 #[derive(Clone)]
 struct Entry {
     group: Arc<Group>,
@@ -64,7 +68,7 @@ pub struct Groups {
     series: HashMap<Labels, Occurrences>,
     /// The type of each family, and the number of groups that have it.
     kinds: HashMap<String, (u8, i32)>,
-    /// The confirmed state of the groups that have changed.
+    /// The last confirmed state of each group that has changed; `None` if the group did not exist.
     undo: BTreeMap<String, Option<Entry>>,
     /// Series that have ended and have no stale marker yet.
     pub ended: HashSet<Labels>,
@@ -210,11 +214,14 @@ impl Groups {
     fn push(&mut self, push: &AdmittedPush, families: Option<&[Arc<Family>]>, now_ms: i64) -> Result<()> {
         let new = Entry::new(Group::after(self.get(&push.key), push, families, now_ms))?;
         let bytes_before = self.record_bytes;
+        // Take the old group out of the indexes first, so that the new one is checked only against the other
+        // groups.
         let old = self.swap(&push.key, None);
         let checked = match families {
             Some(_) => {
                 self.check_consistency(&new.group).and_then(|()| self.check_quotas(&new, bytes_before))
             }
+            // Recording a failure needs a quota check only if it creates the group.
             None if old.is_none() => self.check_quotas(&new, bytes_before),
             None => Ok(()),
         };
@@ -256,6 +263,7 @@ impl Groups {
     /// removed.
     fn check_quotas(&mut self, new: &Entry, bytes_before: u64) -> Result<()> {
         let (kind, bytes) = (ObjectKind::PushGroup, self.record_bytes + new.record.len() as u64);
+        // Equal sizes mean that no entry was removed, so the group is new.
         if self.record_bytes == bytes_before {
             self.quotas.check_count(&self.tenant, kind, self.by_key.len() + 1)?;
         }
@@ -277,6 +285,7 @@ impl Groups {
         keys.iter().for_each(|key| self.set(key, None));
     }
 
+    /// Replaces or deletes the group `key`, and records its previous state for `roll_back`.
     fn set(&mut self, key: &str, new: Option<Entry>) {
         if new.is_some() || self.by_key.contains_key(key) {
             let old = self.swap(key, new);
@@ -284,6 +293,8 @@ impl Groups {
         }
     }
 
+    /// Replaces or deletes the group `key` and updates the indexes, without recording the change in `undo`.
+    /// Returns the old entry.
     fn swap(&mut self, key: &str, new: Option<Entry>) -> Option<Entry> {
         let old = self.by_key.remove(key).inspect(|old| self.count(old, -1));
         if let Some(new) = new {

@@ -14,7 +14,8 @@ const FIXED_LABELS: [&str; 5] = ["le", "client", "server", "connection_type", "l
 /// Prefixes of an access label: none if it applies to the whole series, otherwise the end of the service graph edge that it applies to.
 const SIDES: [&str; 3] = ["", "client_", "server_"];
 
-/// Names of access labels, each with the labels of a stream of spans that may hold its value, in the order of precedence.
+/// Maps the name of each access label to the labels of a span stream that may hold its value, in order of
+/// precedence.
 pub type AccessLabels = BTreeMap<String, Vec<String>>;
 
 /// The access labels whose names have no other meaning in span metrics.
@@ -25,8 +26,9 @@ fn inherited(names: &AccessLabels) -> impl Iterator<Item = (&String, &Vec<String
 
 /// Returns the name under which the dimension `label` is stored in a series with the labels `access`; `None` if it adds nothing.
 ///
-/// Access policies must see the value of the resource, but a dimension can come from a span attribute. So a dimension whose name
-/// policies test gets the prefix `__` if its value differs from the resource's.
+/// Access policies must see the value of the resource, but a dimension can come from a span attribute. So a
+/// dimension whose name policies test gets the prefix `__` if its value differs from the resource's. For
+/// example, with the access label `team="a"`, the dimension `team="b"` is stored as `__team="b"`.
 pub fn dimension_label<'a>(
     names: &AccessLabels,
     access: &Labels,
@@ -37,11 +39,14 @@ pub fn dimension_label<'a>(
     if value.is_empty() || access.get(label) == Some(value) {
         return None;
     }
+    // Whether `label` stands for the access label `name`, but the series has only other values for it.
     let is_foreign = |(name, sources): (&String, &Vec<String>)| {
         SIDES.iter().any(|side| {
             let is_tested = label
                 .strip_prefix(side)
                 .is_some_and(|rest| rest == name || sources.iter().any(|source| is_label_of(rest, source)));
+            // A `client_` or `server_` label is compared with the value of that side or the common value. A
+            // label without a prefix is compared with all values.
             let ends = SIDES.iter().filter(|end| side.is_empty() || end.is_empty() || *end == side);
             let is_of_end = |own: &str| ends.clone().any(|end| own.strip_prefix(end) == Some(name.as_str()));
             let mut values = access.iter().filter(|(own, _)| is_of_end(own)).peekable();

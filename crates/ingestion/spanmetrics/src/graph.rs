@@ -103,7 +103,8 @@ impl Side {
     }
 }
 
-/// The service of a span that is no client. It is the caller of a server whose client sends no span.
+/// A remembered span that is not a client or producer. If a server span has it as its parent, its service is
+/// the caller.
 #[derive(Clone, Debug)]
 struct Parent {
     service: Arc<str>,
@@ -123,7 +124,8 @@ pub struct WaitingSpan {
     pub is_messaging: bool,
     /// The name to use for the other side if its span never arrives. If `None`, no request is counted in that case.
     pub peer: Option<String>,
-    /// Whether the span sent a message that was received already. There may be further receivers.
+    /// Whether a request has already been counted for this client or producer. It may keep waiting for
+    /// further receivers.
     pub is_received: bool,
     /// Whether the span is a consumer whose counterpart is in another trace.
     pub is_linked: bool,
@@ -167,7 +169,7 @@ pub struct ServiceGraph {
     waiting: Shares,
     /// Keys in the order of arrival, with the time until which they wait. Some are paired already.
     deadlines: VecDeque<(i64, RequestKey)>,
-    /// Spans that may be parents of servers, and are no clients.
+    /// Recent spans other than clients and producers, which may turn out to be parents of server spans.
     parents: RecentSpans<Parent>,
     /// Producer spans whose wait has ended: index 0 holds those without a consumer so far, index 1 the others. Each has its own limit, so
     /// that a busy queue with fast consumers does not evict the messages of a slow queue.
@@ -181,7 +183,7 @@ pub struct ServiceGraph {
 }
 
 impl ServiceGraph {
-    /// Takes a span with its `row`, and counts the requests that it completes.
+    /// Processes a span with its `row`, and counts the requests that it completes.
     pub fn observe(
         &mut self,
         settings: &Settings,
@@ -226,6 +228,7 @@ impl ServiceGraph {
             let server = WaitingSpan::new(side, span.kind, peer.or(Some(USER)));
             return self.pair(settings, table, own_key, server, now_ns);
         }
+        // A Zipkin client in another service may already be waiting under this span's own id.
         let shares_id = self.has_client_elsewhere(&own_key, &side.service);
         if is_root && !shares_id {
             let request =
@@ -236,7 +239,7 @@ impl ServiceGraph {
         self.add_server(settings, table, key, WaitingSpan::new(side, span.kind, None), now_ns);
     }
 
-    /// Takes a client or producer with its `metadata`.
+    /// Processes a client or producer span with its `metadata`.
     fn add_client(
         &mut self,
         settings: &Settings,
@@ -267,7 +270,8 @@ impl ServiceGraph {
         self.pair(settings, table, key, WaitingSpan::new(side, span.kind, peer), now_ns);
     }
 
-    /// Takes a server or consumer that is called by the span `key`, which may be a client or any other span.
+    /// Processes a server or consumer span whose caller is the span `key`. The caller may be a client or any
+    /// other span.
     fn add_server(
         &mut self,
         settings: &Settings,
@@ -293,7 +297,8 @@ impl ServiceGraph {
         matches!(self.unpaired.get(key), Some(Waiting::Client(client)) if *client.side.service != *service)
     }
 
-    /// Takes a span that is no client, and counts the requests to servers that wait for their parent.
+    /// Remembers a span that is not a client, and counts a request for each waiting child span in another
+    /// service.
     fn add_parent(
         &mut self,
         settings: &Settings,
@@ -309,7 +314,7 @@ impl ServiceGraph {
         }
     }
 
-    /// Takes out a server of `service` that names the parent `key`.
+    /// Removes and returns a waiting server span of `service` whose parent is `key`.
     fn take_server(&mut self, key: &RequestKey, service: &Arc<str>) -> Option<WaitingSpan> {
         self.take_server_if(key, |server| server.side.service == *service)
     }
@@ -376,7 +381,8 @@ impl ServiceGraph {
         let has_many_deadlines =
             self.deadlines.len() >= settings.max_unpaired.saturating_mul(DEADLINES_PER_SPAN);
         let (owner, max_unpaired) = (holder(&span.side.service), settings.max_unpaired as u64);
-        // A message may have further receivers, and a client that is linked to may also have a server.
+        // `is_paired` says that the entry is complete and can be removed. It stays for a message, which may
+        // have further receivers, and for a client that was only linked to, which may also have a server.
         let is_paired = match self.unpaired.get_mut(&key) {
             Some(Waiting::Client(client)) if !span.is_client => {
                 Request::of_pair(&client.side, client.is_messaging, &span, key.0)
@@ -437,7 +443,8 @@ impl ServiceGraph {
             && self.producers.iter().all(RecentSpans::is_empty)
     }
 
-    /// Ends the wait of spans whose time is over. A span that names its peer makes a request.
+    /// Ends the wait of spans whose deadline has passed. An unpaired span that names its peer counts as a
+    /// request with that peer as the other end. Producer spans move to `producers`.
     pub fn expire(&mut self, settings: &Settings, table: &mut SeriesTable, now_ns: i64) {
         self.parents.expire(now_ns);
         self.producers.iter_mut().for_each(|producers| producers.expire(now_ns));
@@ -482,12 +489,13 @@ fn linked_senders(row: &RowRef<'_>) -> Option<Vec<RequestKey>> {
     Some(senders)
 }
 
-/// Whether a server's span looks like a root, but has the id of a client's span.
+/// Whether a server span has no parent, but is marked as sharing its id with a client span.
 fn is_shared_without_parent(span: &SpanHead<'_>, metadata: LabelsRef<'_>) -> bool {
     span.kind == SERVER && span.parent_id == [0; 8] && attribute(metadata, SHARED_ATTRIBUTE).is_some()
 }
 
-/// The label `server` for the database that a client queries, as Tempo gives it; `None` for other requests.
+/// Returns the value of the `server` label for the database that a client span queries, by Tempo's rules;
+/// `None` for other requests.
 fn database(metadata: LabelsRef<'_>) -> Option<String> {
     // Most spans have no `db.` attribute, which a single pass rules out.
     metadata.pairs().any(|(label, _)| label.starts_with(DATABASE_PREFIX)).then_some(())?;
@@ -557,7 +565,7 @@ impl<'a> Request<'a> {
         }
     }
 
-    /// Request from the service of a parent that is no client.
+    /// A request whose caller is the service of a parent span that is not a client.
     fn of_parent(parent: &'a Parent, server: &'a WaitingSpan, trace: TraceId) -> Self {
         Self {
             client: &parent.service,
@@ -589,6 +597,7 @@ impl<'a> Request<'a> {
         }
     }
 
+    /// Adds the request to the counters and histograms of its edge.
     fn count(&self, settings: &Settings, table: &mut SeriesTable, now_ns: i64) {
         if self.is_filtered {
             return;
@@ -621,6 +630,8 @@ impl<'a> Request<'a> {
                 .for_each(|((label, _), value)| set(labels, label, value));
             dimensions.iter().for_each(|(label, value)| set(labels, label, value));
         });
+        // `sides` has the order of the family's histograms. Counter 0 is `REQUESTS`, and counter 1 is
+        // `FAILED`.
         let sides = [self.server_side, self.client_side];
         // Within a trace, both sides are sampled with the lower of their probabilities. Separate traces are sampled independently.
         let weights = sides.iter().flatten().map(|side| side.weight);
@@ -635,7 +646,8 @@ impl<'a> Request<'a> {
         }
     }
 
-    /// Labels that are made of attributes, with their values.
+    /// Returns the name and value of each dimension label. Without side prefixes, the server's value takes
+    /// precedence over the client's.
     fn dimensions(&self, settings: &Settings) -> Vec<(String, String)> {
         let value = |side: Option<&Side>, at: usize| {
             side.and_then(|side| side.dimensions.get(at)).filter(|value| !value.is_empty()).cloned()

@@ -1,4 +1,8 @@
 //! The bytes of a journal's file, as `docs/internals/format/span-metrics.md` describes them.
+//!
+//! A header with the tenant is followed by checksummed frames. Each frame has a timestamp and records of two
+//! kinds: `GROUP` declares the labels of a group's series, and `VALUES` gives the current values of a
+//! declared group. Decoding keeps the last values of each group, and stops at the first damaged frame.
 
 use model::stream::fingerprint;
 use model::{LabelsRef, Tenant, varint};
@@ -127,7 +131,8 @@ impl<'a> Content<'a> {
         Some(())
     }
 
-    /// The last sample of each series, and the first 0 of new ones: labels, time and value.
+    /// Returns the last sample of each series as labels, time and value. For a new series, its initial 0
+    /// precedes that sample.
     pub fn samples(&self) -> Vec<(LabelsRef<'a>, i64, f64)> {
         let mut samples = Vec::new();
         for NotedGroup { zero_ns, labels, last } in &self.groups {

@@ -20,7 +20,7 @@ pub struct ReachedLimit {
 }
 
 impl ReachedLimit {
-    /// Says what is lost, and how to fix it.
+    /// Describes the loss of detail, and how to fix it.
     pub fn description(&self) -> String {
         let loss = if self.has_lost_services {
             "Some spans are counted without their service, so error ratios and SLOs may be wrong."
@@ -39,7 +39,8 @@ impl ReachedLimit {
 pub(crate) struct LimitWatch(BTreeMap<Tenant, ReachedLimit>);
 
 impl LimitWatch {
-    /// Takes the counts of a collection at `now_ns`. Logs when the limit is reached, and when services begin to be lost.
+    /// Updates the tenant's state from the `counts` of a collection at `now_ns`. Logs a warning when the
+    /// limit is first reached, and again when spans start to be counted without their service.
     pub fn update(&mut self, tenant: &Tenant, counts: &TenantCounts, now_ns: i64) {
         if counts.overflowed == 0 {
             return;

@@ -1,4 +1,8 @@
 //! Counters and histograms of one tenant, and their samples.
+//!
+//! A `Group` holds all metrics that share one set of labels. `SeriesTable::group` finds or creates the group
+//! for a span, and falls back to an overflow group with fewer labels at the limit on series.
+//! `SeriesTable::collect` writes one sample for each series, and ends idle groups with stale markers.
 
 mod late;
 mod notes;
@@ -21,7 +25,8 @@ use tenant_state::Erasure;
 /// Label that distinguishes the series of different processes, as it does for Tempo's metrics-generators.
 const INSTANCE: &str = "__metrics_gen_instance";
 
-/// First byte of the keys of groups beyond the limit. The first byte of the family and the labels follow.
+/// First byte of the key of an overflow group. It is followed by the byte that identifies the family, and by
+/// the labels.
 const OVERFLOW_KEY: u8 = u8::MAX - 1;
 
 /// Time after which a group without new spans is forgotten, in nanoseconds.
@@ -74,7 +79,9 @@ struct OverflowGroup {
 /// The limit that the series of a group count against.
 #[derive(Clone, Copy, Debug)]
 enum Room {
+    /// The tenant's limit on series.
     Limit,
+    /// A reserve for overflow groups.
     Reserve(Reserve),
     /// The labels have fixed values, so there are few such groups.
     Fixed,
@@ -143,7 +150,8 @@ pub fn holder(service: &str) -> Holder {
 }
 
 impl Family<'_> {
-    /// Number of series of a group.
+    /// Returns the number of series in a group. A histogram has one for each bound, and three more for
+    /// `+Inf`, the sum and the count.
     fn series(&self) -> u32 {
         (self.counters.len() + self.histograms.len() * (self.bounds.len() + 3)) as u32
     }
@@ -261,6 +269,8 @@ impl SeriesTable {
         set_labels: impl Fn(&mut LabelsBuilder),
     ) -> &mut Group {
         let (count, max_series) = (family.series(), max_series as u64);
+        // Beyond the limit, a new group may still fit into its service's share. `take` then counts its
+        // series, so they are not added again below.
         let is_beyond = self.series.total() + u64::from(count) > max_series && !self.groups.contains_key(key);
         let overflows = is_beyond && self.series.take(holder(service), count, max_series).is_err();
         let overflow = overflows.then(|| {
@@ -294,6 +304,8 @@ impl SeriesTable {
         });
         (group.began_ns, group.updated_ns) = (group.began_ns.min(now_ns), now_ns);
         self.is_changed = true;
+        // Record the coming change: under its sample time in a table of late counts, and for the journal in
+        // any other table.
         if let Some(sample_ns) = self.sample_ns {
             self.waiting_bytes += group.count_at(sample_ns);
         } else if !std::mem::replace(&mut group.note.is_outdated, true) {

@@ -1,4 +1,9 @@
-//! Metrics of one tenant.
+//! The span metrics and service graph of one tenant.
+//!
+//! `observe` counts each span in the `SeriesTable` and passes it to the `ServiceGraph`. A span that ended too
+//! long ago is counted in `LateCounts` instead, and stays out of the graph. `collect` turns the table into a
+//! batch of samples once per interval. Between collections, changed values go to the `Journal`, so that they
+//! can be recovered after a crash.
 
 use crate::access_labels::{self, AccessLabels};
 use crate::graph::{RequestKey, ServiceGraph, WaitingSpan};
@@ -96,6 +101,8 @@ impl TenantMetrics {
 
     /// Applies new settings. If labels or buckets change, all series restart. If only limits or filters change, the series continue.
     pub fn set_settings(&mut self, settings: Settings) {
+        // Copy the limits and filters first, so that the comparison below sees only the settings that need a
+        // restart.
         self.settings.max_series = settings.max_series;
         (self.settings.slack_ns, self.settings.late_age_max_ns) =
             (settings.slack_ns, settings.late_age_max_ns);
@@ -119,6 +126,7 @@ impl TenantMetrics {
         for stream in batch.streams() {
             let resource =
                 ResourceLabels::new(stream.labels, access_labels::of_stream(access, stream.labels));
+            // The target info is recorded once per stream, at its first span that is accepted and not late.
             let mut lacks_target = settings.target_info;
             let thresholds = slos.as_ref().and_then(|slos| slos.get(resource.service));
             for row in stream.rows() {
@@ -200,8 +208,8 @@ impl TenantMetrics {
             journal.confirm();
             journal.restart(&mut self.table);
         }
-        // The labels of a request are known only when its wait ends, so a waiting span is dropped if it has any value that the
-        // selector requires.
+        // The labels of a request are known only when its wait ends. So a waiting span is dropped if any of
+        // its values matches one of the selector's required matchers.
         let matchers = erasure.rows.matchers().iter();
         let is_other_metric = matchers.clone().any(|one| {
             one.name == "__name__" && one.op == model::MatchOp::Equal && !one.value.contains("service_graph")
@@ -216,7 +224,8 @@ impl TenantMetrics {
         self.table.len() < series && self.collected_ns > erasure.created_ns
     }
 
-    /// Takes the samples that an earlier process has left in the files at `paths`. They are due at once.
+    /// Adopts the samples in `batch`, which an earlier process left in the journal files at `paths`. They are
+    /// due at once.
     pub fn recover(&mut self, batch: Batch, paths: Vec<PathBuf>) {
         (self.unconfirmed, self.attempted_ns) = (Some(batch), i64::MIN);
         if let Some(journal) = &mut self.journal {

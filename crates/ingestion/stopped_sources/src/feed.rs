@@ -27,8 +27,11 @@ pub fn target_id(labels: LabelsRef<'_>) -> u64 {
     model::stream::fingerprint([job, instance].join("\0").as_bytes())
 }
 
-/// Describes a set of streams by the labels that all of them have, each with all the values that occur. The default includes
-/// every stream.
+/// Describes a set of streams by the labels that all of them have, each with all the values that occur. The
+/// default includes every stream.
+///
+/// For example, the streams `{job="a", pod="x"}` and `{job="b"}` give `job` with the values `a` and `b`.
+/// `pod` is left out, because one stream lacks it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LabelValues(BTreeMap<String, BTreeSet<String>>);
 
@@ -57,7 +60,8 @@ impl Feed {
         self.tenants.as_ref().is_none_or(|tenants| tenants.contains(tenant))
     }
 
-    /// Widens the feed until it names at most `count_max` tenants, and as many values of each label.
+    /// Widens the feed until it names at most `count_max` tenants and at most `count_max` values per label. A
+    /// longer list is dropped, which then stands for any tenant or any value.
     pub(crate) fn widen(&mut self, count_max: usize) {
         self.tenants.take_if(|tenants| tenants.len() > count_max);
         self.labels.0.retain(|_, values| values.len() <= count_max);

@@ -10,7 +10,8 @@ use model::{Batch, Labels, Tenant};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Weak};
 
-/// Metric of the records, in Unix seconds. It has neither `job` nor `instance`, so that the selectors of users do not match it.
+/// The metric in which records are stored. Its value is the time at which the next scrape is due, in Unix
+/// seconds. It has neither `job` nor `instance`, so that users' selectors do not match it.
 pub const SCRAPE_DUE: &str = "trefoil_scrape_due_timestamp_seconds";
 const LABELS: [&str; 4] = [METRIC_NAME, "scrape_job", "scrape_node", "scrape_target"];
 
@@ -54,7 +55,8 @@ pub struct Scrapes {
     /// The targets whose scrapes this process has tried to store. Each weak reference stays alive while the process still scrapes the
     /// target.
     own: BTreeMap<u64, Weak<Targets>>,
-    /// The samples that tell the other nodes of changes. A single server has none.
+    /// The samples that have yet to be stored, to tell the other nodes about changed records. It is `None` on
+    /// a single server.
     pub unsaved: Option<BTreeMap<Labels, f64>>,
 }
 
@@ -67,7 +69,8 @@ impl Record {
         unsaved.insert(Labels::from_pairs(pairs.filter(|(_, value)| !value.is_empty())), value);
     }
 
-    /// `None` for a series with other labels, which federation has brought from another installation.
+    /// Parses a stored sample into a target id and its record. Returns `None` for a series with additional
+    /// labels, which federation has brought from another installation.
     fn parse(labels: &Labels, stored_ns: i64, value: f64) -> Option<(u64, Self)> {
         let [_, job, node, id] = LABELS.map(|name| labels.get(name).unwrap_or_default());
         let id = u64::from_str_radix(id, 16).ok()?;
@@ -110,11 +113,13 @@ impl Scrapes {
         let Some((id, record)) = Record::parse(labels, ts_ns, value) else { return };
         let has_room = self.records.len() < RECORDS_MAX;
         match self.records.get_mut(&id) {
-            // Another node may have taken the target over.
+            // A stale marker ends only a record from the same node that is not newer than the marker, because
+            // another node may have taken the target over.
             Some(known) if record.has_ended => {
                 known.has_ended |= known.node == record.node && known.stored_ns <= ts_ns
             }
-            // After a clock jump, the known record may lie in the future.
+            // The sample replaces an older record. It also replaces one that lies in the future, as happens
+            // after a clock jump.
             Some(known) if !(ts_ns..end_ns).contains(&known.stored_ns) => *known = record,
             None if has_room && !record.has_ended => drop(self.records.insert(id, record)),
             _ => {}
@@ -130,7 +135,8 @@ impl Scrapes {
     pub fn end_removed(&mut self, node: &str, awake_ns: i64, now_ns: i64) {
         let own = std::mem::take(&mut self.own);
         self.end(|id, record| {
-            // Discovery needs a moment before the first scrape.
+            // A target that this process has not scraped yet counts as removed only after its whole interval
+            // plus a minute, because discovery needs a moment before the first scrape.
             let has_missed_turn = now_ns - awake_ns > record.due_ns - record.stored_ns + MINUTE_NS;
             *record.node == *node && own.get(&id).map_or(has_missed_turn, |own| own.strong_count() == 0)
         });
@@ -175,7 +181,8 @@ impl Scrapes {
                 Stop::new(node, source, Some("no node stores the scrapes of its targets"), *due_ns)
             });
             stop.since_ns = stop.since_ns.max(*due_ns);
-            // The samples of a scrape are dated before its record.
+            // The samples of a scrape are dated before its record, so the stop reaches back by one more
+            // interval.
             stop.earliest_ns = stop.earliest_ns.min(stored_ns - (due_ns - stored_ns));
             stop.source.feed.targets.get_or_insert_default().insert(*id);
         }

@@ -1,4 +1,10 @@
-//! Derives the stops from the reports of this node and the announcements of the others. Callers pass the time.
+//! Derives the stops from the reports of this node and the announcements of the others. Callers pass the
+//! time.
+//!
+//! A *stop* is a period in which a source delivers no data. `Tracker::update` collects three kinds: failures
+//! that a running node reports, overdue scrapes, and *orphans*, which are the sources of a node that has gone
+//! down. An orphan ends when its node returns, when another node takes the source over, or when it expires.
+//! `set_lasting` then merges these with the known stops, and keeps ended stops for a while.
 
 use crate::stop::DETECTION_NS;
 use crate::{Announcement, RECOVERY_NS_MAX, Report, Source, SourceKind, Stop};
@@ -28,7 +34,7 @@ pub struct Peer {
     pub name: Arc<str>,
     pub state: PeerState,
     pub announcement: Announcement,
-    /// It runs a release that announces nothing, so it may have any source.
+    /// Whether the peer runs a release that announces nothing, so that it may have any source.
     pub has_unknown_sources: bool,
 }
 
@@ -100,13 +106,16 @@ impl Tracker {
         orphans.for_each(|stop| stop.is_dismissed = true);
     }
 
-    /// The stops that rules must allow for, those of the most specific kinds first.
+    /// Returns the stops that rules must allow for. Ongoing stops come first, and then the order is by kind,
+    /// the most specific first.
     pub fn stops(&self) -> Vec<Stop> {
         let mut stops: Vec<_> = self.stops.iter().filter(|stop| !stop.is_dismissed).cloned().collect();
         stops.sort_by_key(|stop| (!stop.lasts(), stop.source.kind));
         stops
     }
 
+    /// Returns what this node tells its peers: its sources, its own ongoing failures, and the orphans that it
+    /// knows. Overdue scrapes are not announced.
     pub fn announcement(&self) -> Announcement {
         let is_announced = |stop: &&Stop| {
             stop.lasts()
@@ -139,8 +148,12 @@ impl Tracker {
         stops
     }
 
-    /// The sources of the peers that have gone down since the last update, or were down when they became known.
+    /// Returns a stop for each source of the peers that have gone down since the last update, or were down
+    /// when they became known.
     fn new_orphans(&mut self, peers: &[Peer], now_ns: i64) -> Vec<Stop> {
+        // `left` starts with the sources from the last update. Active peers are removed from it, so what
+        // remains belongs to peers that are down, restarting or no longer members. A peer that stays down has
+        // an empty entry, so it yields orphans only once.
         let mut left = std::mem::take(&mut self.peer_sources);
         for Peer { name, state, announcement, .. } in peers {
             let mut running = Vec::new();
@@ -177,6 +190,7 @@ impl Tracker {
             stop.ended_ns
                 .is_none_or(|ended_ns| !stop.is_dismissed && (now_ns - ended_ns).abs() <= RECOVERY_NS_MAX)
         });
+        // End all stops provisionally. The loop below reopens those that are in `lasting`.
         self.stops.iter_mut().for_each(|stop| _ = stop.ended_ns.get_or_insert(now_ns));
         for mut stop in lasting {
             // The clock of another node may be ahead.

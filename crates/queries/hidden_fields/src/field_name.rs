@@ -21,16 +21,18 @@ impl FieldName {
         Ok(Self(words))
     }
 
-    /// Returns the name as it appears in a label or in structured metadata, where `_` replaces non-ASCII characters. Returns `None` if that
-    /// changes nothing or if a whole word would be lost.
+    /// Returns the name as it appears in a label or in structured metadata, where `_` replaces non-ASCII
+    /// characters. For example, `größe` becomes the words `gr` and `e`. Returns `None` if that changes
+    /// nothing or if a whole word would be lost.
     pub fn as_label(&self) -> Option<Self> {
         let parts = self.0.iter().flat_map(|word| word.split(|byte| !byte.is_ascii()));
         let words: Vec<_> = parts.filter(|part| !part.is_empty()).map(<[u8]>::to_vec).collect();
         (words != self.0 && self.0.iter().all(|word| word.iter().any(u8::is_ascii))).then_some(Self(words))
     }
 
-    /// Returns the name as admission escapes it in structured metadata. Each non-Latin character becomes a separate word with its code
-    /// point, as does every character of a name that has no ASCII. Returns `None` if nothing is escaped.
+    /// Returns the name as admission escapes it in structured metadata. Each non-Latin character becomes a
+    /// word that holds its code point: `я` is written as `_u044f_`. A Latin name without any ASCII letter or
+    /// digit is escaped in the same way. Returns `None` if nothing is escaped.
     pub fn as_escaped(&self) -> Option<Self> {
         let name = String::from_utf8(self.0.join(&b'_')).ok()?;
         let is_foreign = |letter: char| letter >= '\u{250}';
@@ -73,6 +75,8 @@ impl FieldName {
         starts.filter_map(move |at| self.end_from(path, at))
     }
 
+    /// Matches the name's words against `path` from offset `at`, and returns the offset after the last word.
+    /// Case is ignored and separators are optional, so `user.email` also matches `useremail`.
     fn end_from(&self, path: &[u8], mut at: usize) -> Option<usize> {
         for word in &self.0 {
             at += path[at..].iter().take_while(|byte| !is_word_byte(**byte)).count();
@@ -102,7 +106,8 @@ pub fn is_word_byte(byte: u8) -> bool {
     byte.is_ascii_alphanumeric() || !byte.is_ascii()
 }
 
-/// Whether a word may begin or end in front of the byte `at`.
+/// Whether a word may begin or end just before offset `at`. Words are split at punctuation, between letters
+/// and digits, and by case: `HTTPServer2_id` has the words `HTTP`, `Server`, `2` and `id`.
 fn is_boundary(name: &[u8], at: usize) -> bool {
     let (Some(&before), Some(&byte)) = (name[..at].last(), name.get(at)) else { return true };
     let begins_capitalized_word = byte.is_ascii_uppercase()

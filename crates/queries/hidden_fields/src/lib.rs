@@ -44,7 +44,8 @@ impl HiddenFields {
         Ok(Self(Arc::new([Arc::new(Rule::new(name, fields, values, patterns)?)])))
     }
 
-    /// Returns `fields` and the labels into which `limits` rename them. Every rule knows the renamings of the default settings.
+    /// Returns `fields`, followed by the labels to which `limits` rename those fields. The renamings of the
+    /// default settings are already built into every rule.
     pub fn with_renamed_labels(fields: &[String], limits: &Limits) -> Vec<String> {
         let names: Vec<_> = fields.iter().filter_map(|name| FieldName::new(name).ok()).collect();
         let labels = renaming::configured_labels(&names, limits);
@@ -99,8 +100,9 @@ impl HiddenFields {
         self.mask_labels_if(labels, |_| true)
     }
 
-    /// Masks the labels of a series that is written for the reader, as by a recording rule. The reader could otherwise write a
-    /// guess and compare its pseudonym. Values that are already masked are left unchanged, so that their series remain distinct.
+    /// Masks the labels of a series that is written on the reader's behalf, for example by a recording rule.
+    /// Without this, the reader could write a guessed value and compare its pseudonym with that of a hidden
+    /// value. Values that are already masked are left unchanged, so that their series remain distinct.
     pub fn mask_output_labels(&self, labels: LabelsRef<'_>) -> Labels {
         self.mask_labels_if(labels, |value| !value.contains(MASK))
     }

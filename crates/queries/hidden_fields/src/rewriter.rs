@@ -7,7 +7,8 @@ use base::Result;
 use model::{Labels, LabelsBuilder, LabelsRef, RowRef, Signal};
 use std::sync::Arc;
 
-/// Masks or hashes the values that a rule of hidden fields would hide. Each function returns `None` if its input has none.
+/// Masks or hashes the values that a hidden-fields rule would hide. The rewriting methods return `None` if
+/// their input contains no such value.
 pub struct Rewriter(Masker);
 
 impl Rewriter {
@@ -26,9 +27,9 @@ impl Rewriter {
         Ok(Self(Masker::without_pseudonyms(Arc::new([Arc::new(rule)]), signal)))
     }
 
-    /// Whether the rule names the field that was sent.
+    /// Whether the rule hides the field under its original name, `renaming.sent`.
     pub fn covers(&self, renaming: Renaming<'_>) -> bool {
-        // A rule for `name` or `id` would otherwise merge all series of OTLP.
+        // Generic names are ignored here. A rule for `name` or `id` would otherwise merge all OTLP series.
         if renaming::OTLP_METRICS.contains(&renaming) {
             let mut fields = self.0.rules.iter().flat_map(|rule| &rule.fields);
             return fields.any(|field| !field.is_generic() && field.is_in(renaming.sent.as_bytes()));
@@ -45,8 +46,8 @@ impl Rewriter {
         self.with_renamed(labels, self.0.stream_labels(labels), renamings)
     }
 
-    /// Adds to `rewritten` the replacements for the labels that come from hidden fields by `renamings`. The replacements are computed from
-    /// the `old` values, so that no value is hashed twice.
+    /// Replaces in `rewritten` the value of each label that `renamings` derive from a hidden field. The
+    /// replacements are computed from the `old` values, so that no value is hashed twice.
     fn with_renamed<'a>(
         &self,
         old: LabelsRef<'_>,

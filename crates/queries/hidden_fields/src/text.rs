@@ -1,7 +1,13 @@
-//! Masks one text. The text is searched as it is, and then again after removing each layer of escapes and colour codes.
+//! Masks one text. The text is searched as it is, and then again after removing each layer of escapes and
+//! colour codes.
 //!
-//! All rules search the original text, so adding a rule can never reveal anything. An edit only replaces some bytes with [`MASK`], possibly
-//! in quotes; [`stored_part`] relies on that.
+//! `find` collects the byte ranges to hide: values of built-in kinds, pattern matches, and the values of
+//! hidden fields, which `json` locates in valid JSON and `pairs` in any other text. `find_escaped` decodes
+//! one layer, calls `find` on the result, and maps the ranges back. For example, `a%40example.com` is
+//! recognised as an email address in the second layer. `mask_below` merges the ranges and replaces them.
+//!
+//! All rules search the original text, so adding a rule can never reveal anything. An edit only replaces some
+//! bytes with [`MASK`], possibly in quotes; [`stored_part`] relies on that.
 
 mod escapes;
 mod json;
@@ -151,7 +157,8 @@ fn merge(edits: &mut Vec<Edit>) {
     });
 }
 
-/// Classes of the bytes that `text` may have.
+/// Returns a bit mask of the byte classes in `text`. A long text is not inspected, and is assumed to contain
+/// all classes.
 fn byte_classes(text: &[u8]) -> u8 {
     let class = |byte: &u8| match byte {
         b'@' => AT_SIGN,
@@ -169,6 +176,7 @@ fn may_have_field_below(rules: &Rules, parent: &[u8], text: &[u8]) -> bool {
 }
 
 /// Returns the edits for `text`, the value at the path `parent`, in any order. No edit has an empty range.
+/// `layer` is the number of layers of escapes that have already been removed.
 fn find(rules: &Rules, parent: &[u8], text: &[u8], layer: usize) -> Vec<Edit> {
     let parent: &[u8] = if has_members(text) { parent } else { &[] };
     let mut paths = StringPaths::new();
@@ -206,6 +214,8 @@ fn find(rules: &Rules, parent: &[u8], text: &[u8], layer: usize) -> Vec<Edit> {
 
 /// Adds the edits found after removing one layer of escapes, and widens `edits` so that no edit splits an escape.
 fn find_escaped(rules: &Rules, paths: &StringPaths, text: &[u8], layer: usize, edits: &mut Vec<Edit>) {
+    // The first `own` edits were found in this layer. `escapes` collects the escapes' ranges in `text`, to
+    // widen those edits.
     let (own, mut escapes) = (edits.len(), Vec::new());
     let mut search = |part: Range<usize>, decoded: DecodedText| {
         if own > 0 {
@@ -231,6 +241,7 @@ fn find_escaped(rules: &Rules, paths: &StringPaths, text: &[u8], layer: usize, e
             }
         }
     }
+    // Returns the escape that a cut at offset `at` would split.
     let around = |at: usize| {
         escapes.get(escapes.partition_point(|escape| escape.end <= at)).filter(|escape| escape.start < at)
     };

@@ -51,7 +51,7 @@ impl ValueKind {
     }
 }
 
-/// End of the bytes from `at` on that pass `test`.
+/// Moves forwards from `at` over the bytes that pass `test`, and returns the position reached.
 pub fn skip(text: &[u8], at: usize, test: impl Fn(u8) -> bool) -> usize {
     at + text[at..].iter().take_while(|byte| test(**byte)).count()
 }
@@ -61,7 +61,7 @@ pub fn skip_back(text: &[u8], at: usize, test: impl Fn(u8) -> bool) -> usize {
     at - text[..at].iter().rev().take_while(|byte| test(**byte)).count()
 }
 
-/// The address around the `@` at `at`.
+/// Returns the email address around the `@` at `at`. Its domain must contain a dot followed by two letters.
 fn email(text: &[u8], at: usize) -> Option<Range<usize>> {
     let start = skip_back(text, at, |byte| is_word_byte(byte) || b"._+-'".contains(&byte));
     let start = skip(text, start, |byte| byte == b'\'');
@@ -83,7 +83,8 @@ fn runs(text: &[u8], separator: u8, is_digit: impl Fn(u8) -> bool) -> impl Itera
     })
 }
 
-/// The run, if it has four octets in a row. Some programs append the port with a dot.
+/// Returns the whole run, without leading and trailing dots, if it contains four consecutive octets. The run
+/// may be longer than the address, because some programs append the port with a dot, as in `10.0.0.1.443`.
 fn ipv4(text: &[u8], run: Range<usize>) -> Option<Range<usize>> {
     let mut octets = 0;
     let has_address = text[run.clone()].split(|byte| *byte == b'.').any(|digits| {
@@ -103,6 +104,8 @@ fn ipv6(text: &[u8], run: Range<usize>) -> Option<Range<usize>> {
     }
     let (first, last) = (memchr::memchr(b':', bytes)?, memchr::memrchr(b':', bytes)?);
     let is_free = |neighbour: Option<&u8>| !neighbour.is_some_and(u8::is_ascii_alphanumeric);
+    // The address either reaches the edge of the run, if no letter or digit adjoins it, or stops at the
+    // outermost colon. All combinations are tried, and the result covers every one that parses.
     let starts = [is_free(text[..run.start].last()).then_some(0), Some(first + 1)];
     let ends = [is_free(text.get(run.end)).then_some(bytes.len()), Some(last)];
     // Without a digit, `Face::add` would be an address.
@@ -137,7 +140,8 @@ fn cards(text: &[u8], found: &mut Vec<Range<usize>>) {
     }
 }
 
-/// End of the longest number from `start` with 13 to 19 digits and a valid check digit.
+/// Returns the end of the longest number at `start` that has 13 to 19 digits and a valid check digit. A group
+/// of at least three digits may be followed by a space, `-` or `+` and another group.
 fn card_end(text: &[u8], start: usize) -> Option<usize> {
     let (mut at, mut digits, mut longest) = (start, 0, None);
     loop {

@@ -18,8 +18,9 @@ impl Policy {
         fixed.map(|matcher| (label_name(&matcher.name), matcher.value.as_str()))
     }
 
-    /// Adds the [`Policy::fixed_labels`] that a result lacks, as the result of `sum(…)` does. It never chooses among several
-    /// values, because a sum over two teams would then be shown to one of them. Hidden values are masked.
+    /// Adds the [`Policy::fixed_labels`] that a result lacks, for example because `sum(…)` dropped them. If
+    /// the policy permits several values for a label, none is added, because a sum over two teams would then
+    /// be shown to one of them. Hidden values are masked.
     ///
     /// # Errors
     /// [`base::ErrorKind::Invalid`] if the policy does not permit the result.
@@ -70,6 +71,8 @@ impl Policy {
     }
 }
 
+/// Whether every series that matches all of `facts` is certain to match all of `wanted`. Each wanted matcher
+/// must equal a fact, or accept all the literal values that a fact allows: `team="a"` implies `team=~"a|b"`.
 fn implies(facts: &[Matcher], wanted: &[Matcher]) -> bool {
     let follows = |fact: &Matcher, matcher: &Matcher| {
         let values = || literal_values(fact).filter(|_| matches!(fact.op, MatchOp::Equal | MatchOp::Regex));

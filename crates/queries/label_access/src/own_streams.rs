@@ -1,6 +1,7 @@
 //! The view of a store in which [the server's own streams](OwnStream) match only selectors that name them.
 //!
-//! It adds ordinary matchers, so stores, caches and nodes of earlier releases need not know of it.
+//! The view only adds ordinary matchers, so stores, caches and nodes that run earlier releases need no
+//! support for it.
 
 use base::Result;
 use futures_util::stream;

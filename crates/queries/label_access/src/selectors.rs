@@ -1,7 +1,9 @@
 //! Sets of alternative selectors, and their translation into disjoint selections.
 //!
-//! A store accepts only a list of matchers that must all match. The lists are made disjoint so that no stream is read or
-//! counted twice.
+//! A store accepts only a conjunction: a list of matchers that must all match. `split` therefore turns the
+//! alternatives into several conjunctions. It merges similar selectors (`fold`), expands each matcher into
+//! the spellings under which its label can be stored, and makes the results disjoint, so that no stream is
+//! read or counted twice.
 
 use crate::conjunction::{self, Conjunction};
 use crate::spelling;
@@ -30,7 +32,7 @@ struct SelectorList {
     /// Canonical texts, sorted; at least one.
     texts: Vec<String>,
     matchers: Vec<Conjunction>,
-    /// Disjoint conditions on stored labels.
+    /// Disjoint conditions on stored labels, computed on first use for each signal.
     parts: PerSignal<OnceLock<Result<Vec<Conjunction>>>>,
 }
 
@@ -66,6 +68,8 @@ impl Selectors {
         Ok(Self::of(texts.iter().map(parse).collect::<Result<_>>()?))
     }
 
+    /// Builds the canonical form, in which matchers and selectors are sorted by their text and have no
+    /// duplicates. An empty list permits all streams.
     fn of(selectors: Vec<Conjunction>) -> Self {
         let canonical = |matchers: Conjunction| {
             let sorted: BTreeMap<_, _> =
@@ -89,7 +93,8 @@ impl Selectors {
         self.0.as_ref().map_or(&[], |list| &list.matchers)
     }
 
-    /// Contradictory selectors stay in the result, because an empty set would permit everything.
+    /// Returns the streams that both sets permit. Contradictory selectors stay in the result, because an
+    /// empty set would permit everything.
     pub fn intersect(&self, other: &Self) -> Result<Self> {
         if other.includes(self) {
             return Ok(self.clone());
@@ -147,6 +152,7 @@ fn check_limit(count: usize, limit: usize, things: &str) -> Result<()> {
     )))
 }
 
+/// Formats a matcher, quoting the name unless it is a plain label name.
 fn print(matcher: &Matcher) -> String {
     let name = &matcher.name;
     if name.starts_with(|c: char| !c.is_ascii_digit()) && spelling::label_name(name) == *name {
@@ -162,14 +168,17 @@ fn is_inclusion(matcher: &Matcher) -> bool {
     matches!(matcher.op, MatchOp::Equal | MatchOp::Regex) && !matcher.matches_empty()
 }
 
+/// Whether a stream that matches `fact` is certain to match `matcher`.
 fn implies(fact: &Matcher, matcher: &Matcher) -> bool {
     let is_one_value = fact.name == matcher.name && fact.op == MatchOp::Equal;
     fact == matcher || (is_one_value && is_inclusion(matcher) && matcher.matches(&fact.value))
 }
 
+/// Translates alternative `selectors` into disjoint conjunctions on the stored labels of `signal`.
 fn split(signal: Signal, selectors: &[Conjunction]) -> Result<Vec<Conjunction>> {
     let mut alternatives = Vec::new();
     for selector in fold(selectors)? {
+        // Build every combination of one spelling per matcher, dropping those that contradict themselves.
         let mut products = vec![Conjunction::new()];
         for matcher in &selector {
             let spellings = spelling::alternatives(signal, matcher)?;
@@ -186,12 +195,13 @@ fn split(signal: Signal, selectors: &[Conjunction]) -> Result<Vec<Conjunction>> 
     if !signal.has_own_streams() {
         return Ok(parts);
     }
-    // The server's own streams are about all teams, so no selector permits them.
+    // The server's own streams contain data about all teams, so no selector permits them.
     let others = [OwnStream::matcher_of_others()?];
     Ok(parts.iter().filter_map(|part| conjunction::and(part, &others)).collect())
 }
 
-/// Joins selectors that differ only in the values of one label.
+/// Merges selectors that differ only in the values of one label. For example, `{team="a"}` and `{team="b"}`
+/// become one selector with a regular expression that matches both values.
 fn fold(selectors: &[Conjunction]) -> Result<Vec<Conjunction>> {
     let mut rest: Vec<&Conjunction> = selectors.iter().collect();
     let mut folded = Vec::new();

@@ -72,7 +72,8 @@ pub enum GroupBy {
 pub struct Volume {
     /// Labels of the group. With [`GroupBy::Names`] this is one label without a value.
     pub labels: Labels,
-    /// Positions of the time ranges in which the group has rows, ascending, with the bytes in each.
+    /// Pairs of a time range's index and the group's bytes in that range, in ascending order. Ranges without
+    /// rows are omitted.
     pub bytes: Vec<(usize, f64)>,
 }
 

@@ -84,6 +84,7 @@ pub fn check_pattern_filter(pattern: &str) -> Result<()> {
     }
 }
 
+/// Splits `pattern`, and rejects an empty pattern and adjacent captures.
 fn checked_pieces(pattern: &str) -> Result<Vec<Piece<'_>>> {
     let pieces = pieces(pattern);
     if pieces.is_empty() {

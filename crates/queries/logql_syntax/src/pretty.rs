@@ -1,4 +1,4 @@
-//! Query text for people, in the form of Loki's formatter. An expression that does not fit on a line is split
+//! Pretty-prints a query in the style of Loki's formatter. An expression that does not fit on a line is split
 //! over several, with one level of indentation for each level of the tree.
 
 use super::ast::{
@@ -108,7 +108,7 @@ fn range(expr: &RangeAggregation, level: usize) -> String {
     text + &grouping(expr.grouping.as_ref())
 }
 
-/// Duration in Prometheus' form, or in Go's if that has units below milliseconds.
+/// Formats a duration in Prometheus syntax, or in Go syntax if it is not a whole number of milliseconds.
 fn offset(ns: i64) -> String {
     if ns % 1_000_000 == 0 { duration::write(ns) } else { go_duration_text(ns) }
 }
@@ -140,8 +140,8 @@ fn binary(expr: &Binary, level: usize) -> String {
     format!("{left}\n{}{operator}\n{right}", indent(level))
 }
 
-/// An operand, in parentheses if its own operator binds too weakly. An operand on one line has parentheses
-/// anyway.
+/// Formats an operand, adding parentheses if its own operator binds too weakly. A binary expression that fits
+/// on one line is already printed with parentheses.
 fn operand(expr: &MetricExpr, level: usize, is_too_weak: impl Fn(Binding) -> bool) -> String {
     match expr {
         MetricExpr::Binary(inner) if one_line(expr, level).is_none() && is_too_weak(binding(inner.op)) => {

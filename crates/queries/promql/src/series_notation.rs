@@ -1,6 +1,7 @@
 //! Series in the notation of Prometheus' tests: `http{code="200"} 0+10x5 _ stale {{sum:1 count:1}}`.
 //!
-//! `1+2x3` is 1 3 5 7, `3x5` is 3 and five more of it, `_` is a step without a sample, and `_x3` three of them.
+//! `1+2x3` expands to 1 3 5 7, and `3x5` to six samples with the value 3. `_` is a step without a sample, and
+//! `_x3` is three such steps.
 
 use super::run::sample::histogram::Histogram;
 use base::{Error, Result};
@@ -11,7 +12,7 @@ use query_shared::go;
 /// Maximum number of points of a series.
 const POINTS_MAX: usize = 10_000_000;
 
-/// Parses labels. Returns also the rest of the line.
+/// Parses the metric name and labels at the start of `line`. Returns them with the rest of the line.
 ///
 /// # Errors
 /// A message that describes the malformed part.
@@ -57,7 +58,7 @@ fn to_labels(pairs: &[(String, String)]) -> Labels {
     Labels::from_pairs(non_empty.map(|(name, value)| (name.as_str(), value.as_str())))
 }
 
-/// Parses a quoted string at the start of `text`. Returns also the rest.
+/// Parses a quoted string at the start of `text`. Returns its contents and the rest of the text.
 ///
 /// # Errors
 /// A missing quote.
@@ -137,6 +138,7 @@ pub fn points(text: &str) -> Result<Vec<Option<Sample>>> {
     Ok(points)
 }
 
+/// Splits `text` at white space outside braces, and drops a trailing `#` comment.
 fn tokens(text: &str) -> Vec<String> {
     let mut tokens = vec![String::new()];
     let mut depth = 0;
@@ -160,11 +162,13 @@ fn number(text: &str) -> Result<f64> {
     go::parse_float(text).map_err(|_| Error::invalid(format!("not a number: {text}")))
 }
 
+/// Splits a token such as `1+2` into its start value and increment. A plain number has the increment 0.
 fn number_and_step(token: &str) -> Result<(f64, f64)> {
     if let Ok(value) = number(token) {
         return Ok((value, 0.0));
     }
     let bytes = token.as_bytes();
+    // Find the operator, skipping a leading sign and the sign of an exponent.
     let sign = (1..bytes.len())
         .find(|at| matches!(bytes[*at], b'+' | b'-') && !matches!(bytes[at - 1], b'e' | b'E' | b'+' | b'-'));
     let sign = sign.ok_or_else(|| Error::invalid(format!("not a point: {token}")))?;
@@ -173,6 +177,8 @@ fn number_and_step(token: &str) -> Result<(f64, f64)> {
     Ok((number(&token[..sign])?, number(step)?))
 }
 
+/// Expands `{{…}}`, `{{…}}+{{…}}` or `{{…}}-{{…}}` into `repeats + 1` samples. The second histogram is added
+/// or subtracted at each step.
 fn histograms(token: &str, repeats: usize) -> Result<Vec<Option<Sample>>> {
     let end = token.find("}}").ok_or_else(|| Error::invalid(format!("not a histogram: {token}")))? + 2;
     let (first, rest) = token.split_at(end);

@@ -1,5 +1,5 @@
-//! Formats syntax trees on one line, as Prometheus does. The text does not depend on spaces, case, quotes and the order
-//! of matchers in the original query. Parentheses are kept.
+//! Formats syntax trees on one line, as Prometheus does. The text does not depend on spaces, case, quotes and
+//! the order of matchers in the original query, since the parser sorts the matchers. Parentheses are kept.
 //!
 //! Trees may be a thousand operators deep, so the stack frames of recursive functions must stay small: there is one
 //! function for each kind of expression.
@@ -54,8 +54,8 @@ impl Display for Binary {
     }
 }
 
-/// Whether the left operand is infinity in a power. It is printed without its sign, which would apply to the whole
-/// power.
+/// Whether `binary` is `Inf ^ …`. That infinity is printed without its plus sign, because the sign would
+/// apply to the whole power.
 pub fn is_power_of_infinity(binary: &Binary) -> bool {
     let infinite = matches!(binary.left, Expr::Number(NumberLiteral { value: f64::INFINITY, .. }));
     infinite && binary.op == BinaryOp::Pow
@@ -151,7 +151,8 @@ impl Display for SelectorText<'_> {
 
 impl Display for Selector {
     fn fmt(&self, f: &mut Formatter<'_>) -> Result {
-        // Prometheus prints the modifiers of ranges in another order.
+        // As in Prometheus, `@` comes before `anchored` or `smoothed` here, but after them in a range
+        // selector.
         write!(f, "{}{}", SelectorText(self), AtText(&self.modifiers))?;
         if let Some(extended_range) = self.extended_range {
             write!(f, " {}", extended_range.text())?;

@@ -1,4 +1,9 @@
 //! Scheduled reports: dashboards that are rendered by Chromium and sent by email.
+//!
+//! `start` spawns a `send_on_time` loop for each report, and `send_now` sends on request. Both call `send`,
+//! which has Chromium open the dashboard on this server with the reports token, and hands the PNG and PDF to
+//! the tenant's Alertmanager for delivery. A report shows whatever that token can read, so
+//! `check_separate_tokens` and `may_send` keep restricted users from mailing themselves other data.
 
 use crate::alerts::json_response;
 use alertmanager::silence::repetition::{Repetition, RepetitionConfig};
@@ -135,7 +140,7 @@ async fn is_in_own_folder(context: &Context, tenants: &Tenants, name: &str) -> H
     Ok(documents.check_writable(Kind::Dashboard, entry).await.is_ok())
 }
 
-/// Whether the caller may read all that `report` can show.
+/// Whether the caller may read everything that `report` can show.
 async fn may_send(context: &Context, tenants: &Tenants, report: &Report) -> bool {
     if !tenants.is_restricted() {
         return true;
@@ -162,6 +167,8 @@ pub fn start(context: &Context, url: &str) -> Result<()> {
     Ok(())
 }
 
+/// Sends `report` whenever its scheduled time falls between two ticks, and maintains the warning about a
+/// missing receiver. Never returns.
 async fn send_on_time(context: Context, report: Arc<Report>) {
     let (mut looked_ns, mut was_wrong) = (context.clock().now_ns(), false);
     let ReportConfig { dashboard, receiver, .. } = &report.config;
@@ -173,7 +180,7 @@ async fn send_on_time(context: Context, report: Arc<Report>) {
         looked_ns = looked_ns.max(now_ns);
         let cluster = context.cluster();
         let is_sender = cluster.is_alone() || cluster.owns(Role::Ruler, &work_name(&report.tenant));
-        // Receivers change while the server runs, so a check at its start would not be enough.
+        // Receivers can change while the server runs, so checking them only at startup would not be enough.
         let is_wrong = is_sender && lacks_receiver(&context, &report).await;
         context.registry().warnings().set(&NO_RECEIVER, &format!("{} {receiver}", report.tenant), is_wrong);
         if is_wrong && !was_wrong {
@@ -211,8 +218,8 @@ fn may_get_mail(setup: &Setup, receiver: &str) -> bool {
         || setup.receivers().any(|(name, all)| name == receiver && all.iter().any(|one| one.sends_mails()))
 }
 
-/// Checks that Chromium would read the dashboard as `tenant`, and returns the policy that it would have.
-/// Tenants get the error, so it does not name the owner of `token`.
+/// Checks that Chromium would read the dashboard as `tenant`, and returns the access policy that would apply.
+/// The error is shown to tenants, so it does not name the owner of `token`.
 async fn check_tenant(context: &Context, tenant: &Tenant, token: &str) -> Result<Policy> {
     let config = context.config();
     if !config.trefoil.require_token {
@@ -240,7 +247,8 @@ async fn check_tenant(context: &Context, tenant: &Tenant, token: &str) -> Result
     Ok(scope.ok_or_else(|| Error::invalid("the token of reports needs the permission read"))?.policy)
 }
 
-/// Address of the page to draw. The tenant comes first, because the UI takes the first of two values.
+/// Returns the URL of the page to render. The tenant comes before the report's own parameters, because the UI
+/// uses the first value of a repeated parameter.
 fn page_url(server_url: &str, report: &Report) -> String {
     let ReportConfig { dashboard, parameters, .. } = &report.config;
     format!("{server_url}/ui/boards?tenant={}&mode=print&board={dashboard}&{parameters}", report.tenant)
@@ -309,7 +317,8 @@ pub async fn send_now(
         ));
     }
     let turn = take_turn(&context, tenant)?;
-    // A client that goes away must not release the lock while Chromium still runs.
+    // Sending runs in its own task, so that a client that disconnects does not release the lock while
+    // Chromium is still running.
     let sending = base::task::spawn_job("report_now", async move {
         let _turn = turn;
         let mut answers = Vec::new();

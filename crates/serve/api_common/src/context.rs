@@ -36,7 +36,7 @@ use quota::Quotas;
 use std::collections::HashMap;
 use std::sync::Arc;
 
-/// Error for a query that finds the memory used up by others.
+/// The error for a query that fails because other queries have used up the memory.
 const BUSY: Refusal = Refusal {
     kind: ErrorKind::Unavailable,
     advice: "retry when other queries have ended; trefoil.query_memory sets the limit",
@@ -96,7 +96,7 @@ pub struct Core {
     pub quotas: Quotas,
     /// Caches and rate limiters of admission.
     pub admission: Arc<AdmissionState>,
-    /// Gives hidden labels the same pseudonyms in queries and rules.
+    /// Key that gives hidden label values the same pseudonyms in queries and in rules.
     pub pseudonym_key: PseudonymKey,
 }
 
@@ -326,7 +326,8 @@ impl Context {
         &self.0.pushes
     }
 
-    /// Lets a retry finish the call that it repeats.
+    /// Returns the calls whose clients received no answer, so that a retry can finish the call that it
+    /// repeats.
     pub fn unanswered(&self) -> &crate::unanswered::UnansweredCalls {
         &self.0.unanswered
     }

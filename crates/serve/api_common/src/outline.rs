@@ -1,5 +1,9 @@
-//! Finds operators and the variables of dashboards in the text of a query, outside of its strings and comments, and parses queries
-//! that have such variables.
+//! Finds operators and dashboard variables in the text of a query, and parses queries that contain such
+//! variables.
+//!
+//! An `Outline` is a copy of the query in which strings and comments are blanked out, so a plain byte search
+//! cannot match inside them, and all offsets stay valid. `Outline::with_placeholders` uses it to make a query
+//! parsable: `rate(x[$range]) > $max` becomes `rate(x[00001m]) > 0001`.
 
 use query::join::Language;
 use query::shared::syntax::concrete::Node;
@@ -30,6 +34,8 @@ impl Outline {
     pub fn of(text: &str, language: Language) -> Self {
         let (mut bytes, mut at) = (text.to_ascii_lowercase().into_bytes(), 0);
         while at < bytes.len() {
+            // The length of the opening delimiter, the closing delimiter, and the byte that overwrites the
+            // whole string or comment.
             let (opening, closing, filler): (usize, &[u8], u8) = match &bytes[at..] {
                 [b'"', ..] => (1, b"\"", b'"'),
                 [b'`', ..] => (1, b"`", b'"'),
@@ -62,8 +68,8 @@ impl Outline {
         Self(bytes)
     }
 
-    /// Replaces each variable in `text` by a duration, a number or a name of the same length, so that a parser can read the query and
-    /// finds the positions of the original.
+    /// Replaces each variable in `text` with a duration, a number or a name of the same length, so that a
+    /// parser accepts the query and reports positions that are valid in the original.
     pub fn with_placeholders(text: &str, language: Language) -> String {
         let (Self(bytes), mut result) = (Self::of(text, language), text.to_owned());
         let mut is_in_window = false;
@@ -74,6 +80,7 @@ impl Outline {
             let before = before.trim_ascii_end();
             let is_time = is_in_window || before.ends_with(b"offset");
             let is_built_in = rest.starts_with(b"$__") || rest.starts_with(b"${__");
+            // A letter after the variable is its unit, as in `${n}m`.
             let has_unit = rest.get(len).is_some_and(u8::is_ascii_alphabetic);
             let placeholder = if language == Language::TraceQl && !has_unit {
                 // Only an attribute can be compared with a value of any type.

@@ -35,12 +35,13 @@ pub const SMALL_BODY_BYTES_MAX: u64 = 256 << 10;
 pub struct RequestResources {
     /// Memory for bodies, and for lists until their clients have read them.
     pub memory: ByteBudget,
-    /// Semaphores that limit concurrent requests. Each kind of object has its own, so that alerts do not wait for dashboards.
-    /// Large bodies are separate from small ones, because a large body may still be arriving during its turn.
+    /// Semaphores that limit concurrent requests, indexed by object kind and then by whether the body is
+    /// large. Each kind has its own, so that alerts do not wait for dashboards. Large bodies are separate
+    /// from small ones, because a large body may still be arriving while it holds its permit.
     turns: [[Arc<Semaphore>; 2]; ObjectKind::ALL.len()],
 }
 
-/// Permission to read and handle a body. The next request starts when it is dropped.
+/// A permit to read and handle a request body. Dropping it lets the next request start.
 pub struct Turn {
     _resources: Arc<RequestResources>,
     _permit: OwnedSemaphorePermit,
@@ -55,6 +56,7 @@ impl RequestResources {
     pub async fn take_turn(self: Arc<Self>, kind: ObjectKind, body_bytes: u64) -> Result<Turn> {
         let share_bytes = (self.memory.limit_bytes() / 2).max(1);
         let bytes = body_bytes.saturating_mul(PARSED_FACTOR).min(share_bytes);
+        // A request takes permits in proportion to its share of that memory, and at least one.
         let turns = bytes.saturating_mul(TURNS.into()).div_ceil(share_bytes).clamp(1, TURNS.into()) as u32;
         let is_large = body_bytes > SMALL_BODY_BYTES_MAX;
         let permit = self.turns[kind as usize][usize::from(is_large)].clone().acquire_many_owned(turns).await;

@@ -31,9 +31,9 @@ pub struct SlowQuery {
     pub language: &'static str,
     /// The query text.
     pub query: String,
-    /// Duration of its slowest run, with the time in the queue.
+    /// Duration of the slowest run, including its time in the queue.
     pub seconds: f64,
-    /// Runs that took at least 0.1 seconds.
+    /// Number of runs that took at least 0.1 seconds.
     pub runs: u64,
     /// End of the newest of these runs, Unix milliseconds.
     pub last_ms: i64,
@@ -96,7 +96,7 @@ impl SlowQueries {
         }
     }
 
-    /// Drops the queries that have read `tenant`, also together with others.
+    /// Drops the queries that have read `tenant`, including multi-tenant queries.
     pub fn forget_tenant(&self, tenant: &Tenant) {
         self.0.lock().retain(|_, queries| {
             queries.retain(|one| !one.tenants.contains(tenant));
@@ -111,8 +111,8 @@ impl SlowQueries {
             || tenants.iter().filter_map(|tenant| all.get(tenant)).any(|queries| queries.len() >= QUERIES_MAX)
     }
 
-    /// Queries that read no other tenants than `tenants`, the slowest first. Queries quote data, so a restricted reader gets only
-    /// those with the same `restriction`.
+    /// Returns the queries that read only tenants among `tenants`, slowest first. A query's text can contain
+    /// data, so a restricted reader sees only the queries with the same `restriction`.
     pub fn list(&self, tenants: &[Tenant], restriction: Option<u64>, now_ms: i64) -> Vec<SlowQuery> {
         let queries = self.0.lock();
         let mut own: Vec<SlowQuery> = tenants

@@ -1,5 +1,10 @@
-//! Authorization: the data that a request may access. Endpoints of every product and protocol (HTTP, websocket, OTLP over gRPC) take an extractor,
-//! [`Tenants`] for the data of tenants and [`Administrator`] for the whole server, so authorization has one place.
+//! Authorisation: decides which data a request may access. It is the single place for that decision, because
+//! the endpoints of every product and protocol (HTTP, websocket, OTLP over gRPC) take one of its extractors:
+//! [`Tenants`] for tenant data, or [`Administrator`] for the whole server.
+//!
+//! `resolve` builds `Tenants` in three steps. `Tenants::named_by` finds the tenant ids. `permitted` looks up
+//! the caller's scope in each tenant for the endpoint's permission, and narrows it by the rule namespace and
+//! label policy headers. `check_audience` then rejects restricted callers, unless the route admits them.
 
 use crate::context::Context;
 use crate::error::{HttpError, HttpResult};
@@ -63,11 +68,12 @@ pub struct MetricsReader;
 #[derive(Clone, Copy, Debug)]
 pub struct TokenHolder;
 
-/// Tenants that `request` may access. The only function that decides it.
+/// Returns the tenants that `request` may access. No other function makes this decision.
 ///
 /// # Errors
-/// 401 without a tenant; 400 for an invalid id, or for several ids where queries may not name several. Where tokens are
-/// required, those of [`tenants_of_principal`], and 403 when the caller is not permitted the request.
+/// 401 without a tenant. 400 for an invalid id, or for several ids if multi-tenant queries are disabled. If
+/// tokens are required, also the errors of [`tenants_of_principal`], and 403 if the caller lacks the
+/// permission.
 fn resolve(request: &Parts, context: &Context) -> HttpResult<Tenants> {
     let needed = needed_permission(request);
     if context.services().incidents.opened.is_some() && needed != Permission::Read {
@@ -100,7 +106,7 @@ fn permitted(request: &Parts, context: &Context, needed: Permission) -> HttpResu
         }
         tenants.principal = Some(principal.clone());
     }
-    // Gateways add the header to pushes too, where it has no meaning for Loki and Mimir either.
+    // Gateways also add the header to pushes. It is ignored there, as it is by Loki and Mimir.
     if needed != Permission::Push && request.headers.contains_key(LABEL_POLICY_HEADER) {
         apply_label_policy(request, context, &mut tenants).map_err(|error| {
             HttpError::bad_request(format!("cannot apply the header X-Prom-Label-Policy: {error}"))
@@ -125,7 +131,8 @@ pub(crate) fn granted_in_namespace(
     })
 }
 
-/// Narrows `tenants` by the header. It never widens a role or a token, so any client may send it.
+/// Narrows the policies of `tenants` by the `X-Prom-Label-Policy` header. The header never widens a role or a
+/// token, so any client may send it.
 fn apply_label_policy(request: &Parts, context: &Context, tenants: &mut Tenants) -> base::Result<()> {
     if !context.config().lbac.enabled {
         return Err(base::Error::invalid("lbac.enabled is false; set it to true, or remove the header"));
@@ -227,11 +234,13 @@ fn named_ids(request: &Parts) -> HttpResult<Cow<'_, str>> {
     Ok(Cow::Owned(tenant.map(|(_, ids)| ids).unwrap_or_default()))
 }
 
-/// The tenants that `ids` name, if the caller may access them. Clients may omit the tenant header if the tenant is clear: it is the
-/// caller's only tenant, the user name sent with a token, or the default tenant for a person.
+/// Returns the tenants that `ids` names, if the caller may access them. If `ids` is empty, the tenant is the
+/// caller's only tenant, or else the user name sent with a token, or else the default tenant if the caller
+/// has a role there.
 ///
 /// # Errors
-/// 403 when `ids` names another tenant, 400 when one of several has to be named.
+/// 403 if the caller has no tenant or `ids` names another one. 400 if `ids` is empty and the tenant is
+/// ambiguous.
 fn tenants_of_principal(request: &Parts, ids: &str, multi_tenant: bool) -> HttpResult<Tenants> {
     let principal = principal(request)?;
     let (own, has_all) = (principal.tenants(), principal.has_all_tenants());
@@ -388,7 +397,8 @@ impl Tenants {
         Self { scopes: vec![Scope::unrestricted(); ids.len()], ids, principal: None }
     }
 
-    /// The policy in `tenant`, from role, token and header. A tenant that is not the request's gets the policy of the first.
+    /// Returns the policy in `tenant`, which combines the role, the token and the header. For a tenant that
+    /// is not part of the request, returns the first tenant's policy.
     pub fn policy(&self, tenant: &Tenant) -> &Policy {
         &self.scopes[self.ids.binary_search(tenant).unwrap_or(0)].policy
     }

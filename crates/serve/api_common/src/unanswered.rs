@@ -1,8 +1,12 @@
 //! Tracks calls that let the server choose a new object's name, but ended without a successful response.
 //!
-//! In Grafana's and Prometheus' APIs, two identical calls create two objects, so an identical call is not always a retry. But if a call
-//! failed or its client disconnected, no client knows the name that the server chose. The next identical call reuses that name, and so
-//! completes the earlier call.
+//! In Grafana's and Prometheus' APIs, two identical calls create two objects, so an identical call is not
+//! always a retry. But if a call failed or its client disconnected, no client knows the name that the server
+//! chose. The next identical call reuses that name, and so completes the earlier call.
+//!
+//! The router holds a `DeliveryGuard` while a request runs. The handler gets its name from `Choices::choose`,
+//! which registers a callback on the request's `Delivery`. If the guard is dropped without a successful
+//! response, the callback remembers the name under a hash of the request.
 
 use auth::token::Token;
 use http::StatusCode;
@@ -25,8 +29,8 @@ pub struct UnansweredCalls {
     pub tokens: Choices<(String, Token)>,
 }
 
-/// Extension of requests that change something. Their handlers run to the end even if the client has gone, so only the router knows
-/// whether the client gets the answer.
+/// A request extension for requests that change state. Their handlers run to completion even if the client
+/// has disconnected, so only the router knows whether the response is delivered.
 #[derive(Clone, Default)]
 pub struct Delivery(Arc<Mutex<DeliveryState>>);
 
@@ -45,7 +49,8 @@ impl DeliveryGuard {
         self.0.clone()
     }
 
-    /// Notes that the client gets an answer with `status`.
+    /// Records that the client receives a response with `status`. A success cancels the failure callback
+    /// before the guard is dropped.
     pub fn answer(self, status: StatusCode) {
         if status.is_success() {
             self.0.0.lock().on_failure = None;
@@ -62,6 +67,7 @@ impl Drop for DeliveryGuard {
 }
 
 impl Delivery {
+    /// Runs `action` when the delivery fails, or immediately if it has already failed.
     fn on_failure(&self, action: impl FnOnce() + Send + 'static) {
         let mut state = self.0.lock();
         if state.has_failed {

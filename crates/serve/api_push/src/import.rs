@@ -1,5 +1,9 @@
-//! `/trefoil/api/v1/import/logs`, `/metrics` and `/traces`: data that another system has admitted and stored before, as
-//! `trefoil import` sends it.
+//! `/trefoil/api/v1/import/logs`, `/metrics` and `/traces`: the endpoints to which `trefoil import` sends
+//! data that another system has already admitted and stored.
+//!
+//! `describe` tells the client beforehand how the tenant's settings will affect the import. `receive` stores
+//! one body through the normal push pipeline, with adjusted limits (`import_limits`), and leaves out rows
+//! that match delete requests.
 
 use api_common::body;
 use api_common::context::Context;
@@ -144,7 +148,7 @@ pub fn store_samples<'a>(
     })
 }
 
-/// `request` is `None` for the server's own import.
+/// Stores one import body. `request` is `None` if the server itself runs the import.
 async fn store(
     context: &Context,
     tenant: &Tenant,
@@ -162,6 +166,7 @@ async fn store(
     push.input_bytes = content.bytes.len();
     push.body = content.bytes;
     let outcome = store_push(context.pushes(), signal, push, content.lease).await.map_err(http_error)?;
+    // A 400 is reported in the result, with the number of rejected rows. Any other error fails the call.
     match outcome.error {
         Some(error) if error.status != StatusCode::BAD_REQUEST => Err(http_error(error)),
         error => {
@@ -197,6 +202,8 @@ fn signal_of(uri: &Uri) -> Signal {
     }
 }
 
+/// Prepares the push for an import, without its body. Fails with 409 for logs and traces if backfill is not
+/// allowed.
 async fn begin(
     context: &Context,
     signal: Signal,
@@ -244,7 +251,7 @@ fn import_limits(limits: &Arc<Limits>, detects: bool) -> Arc<Limits> {
     let mut changed = Limits::clone(limits);
     changed.increment_duplicate_timestamp = false;
     changed.max_bytes_per_trace = ByteSize(0);
-    // Loki adds `detected_level` after it has counted the entries.
+    // Allow one more entry, because Loki adds `detected_level` after it has checked this limit.
     let entries = &mut changed.max_structured_metadata_entries_count;
     *entries = entries.saturating_add(usize::from(*entries > 0));
     if !detects {

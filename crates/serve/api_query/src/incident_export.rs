@@ -1,4 +1,9 @@
-//! `/trefoil/api/v1/incident`: the rows, alerts and dashboards of a range and some services as one file.
+//! `/trefoil/api/v1/incident`: exports the logs, metrics, traces, alerts and dashboards of some services in a
+//! time range as one file.
+//!
+//! `export` validates the request (`manifest`, `allowed_lines`), gathers dashboards (`documents`) and
+//! alerting rules (`rules`), and has `incident_file::export` read the data. Optional parts that cannot be
+//! read, such as findings and evidence, become warnings in the file's manifest and do not fail the export.
 
 use crate::QueryRequest;
 use crate::internal_client::InternalClient;
@@ -76,7 +81,8 @@ pub async fn export(caller: InternalClient, request: QueryRequest) -> HttpResult
     add_evidence(&request, &mut file.manifest, redactor.as_deref()).await;
     // The file is needed most during an outage, so missing data does not fail the export. The file lists the gaps as warnings.
     file.manifest.warnings.splice(..0, request.missing.tell());
-    // The trees are gone by now, and only the dashboards in the file are still in memory.
+    // The JSON trees for removing secrets have been freed, and only the dashboards in the file are still in
+    // memory.
     dashboard_memory.resize(file.documents.iter().map(|one| one.content.len() as u64).sum())?;
     let name = format!("attachment; filename=\"{}\"", file.manifest.file_name());
     let bytes = request
@@ -185,7 +191,8 @@ async fn allowed_lines(request: &QueryRequest, manifest: &mut Manifest) -> HttpR
     Ok((has_service_lines, history.is_none()))
 }
 
-/// All values of a parameter. An empty one is rejected: it would choose everything.
+/// Returns all values of a repeatable parameter. An empty value is rejected, because it would select
+/// everything.
 fn choices<'a>(request: &'a QueryRequest, name: &'a str) -> HttpResult<Vec<&'a str>> {
     let values: Vec<_> = request.params.all(name).collect();
     if values.len() > CHOICES_MAX || values.contains(&"") {
@@ -254,7 +261,8 @@ async fn documents(
         return Ok(Vec::new());
     }
     let (store, chosen) = (request.context.dashboards_of(&request.tenants)?, chosen_dashboards(request)?);
-    // The viewer recognises the integrations in the metrics of the file.
+    // Automatic dashboards are left out, because the viewer detects the integrations from the metrics in the
+    // file.
     let store = if chosen.is_empty() { store.without_automatic() } else { store };
     let (mut dashboards, folders) = (store.list(Kind::Dashboard).await?, store.list(Kind::Folder).await?);
     let is_called = |entry: &Entry, name: &str| {
@@ -266,6 +274,7 @@ async fn documents(
         return Err(HttpError::bad_request(format!("no dashboard has the name, uid or title {name:?}")));
     }
     dashboards.retain(|dashboard| chosen.is_empty() || chosen.iter().any(|name| is_called(dashboard, name)));
+    // Index folders by name and by uid. Iterating in reverse lets the first folder win a conflict.
     let mut by_uid = HashMap::new();
     for folder in folders.iter().rev() {
         by_uid.extend([&folder.name, &folder.summary.uid].map(|uid| (uid.as_str(), folder)));

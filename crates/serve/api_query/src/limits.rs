@@ -49,8 +49,9 @@ pub fn check_expression_size(text: &str, limits: &Limits) -> HttpResult<()> {
     )))
 }
 
-/// Checks a PromQL query against the rules of `blocked_queries` that Mimir knows: those with only a pattern. `formatted` is the
-/// parsed query, so that other spaces or quotes do not get around a rule.
+/// Checks a PromQL query against those rules of `blocked_queries` that Mimir also supports: the ones with a
+/// pattern but no types or hash. `given` is the query as it was sent, and `formatted` its canonical form, so
+/// that different spacing or quoting cannot bypass a rule.
 ///
 /// # Errors
 /// 400 if a pattern matches the whole query.

@@ -84,6 +84,7 @@ impl QueryQueue {
 
     fn enqueue(&self, tenants: String, request: oneshot::Sender<QuerySlot>) -> HttpResult<()> {
         let mut state = self.0.state.lock();
+        // Drop the queues that are no longer in use whenever a new one is added.
         if !state.tenants.contains_key(&tenants) {
             state.tenants.retain(|_, queue| queue.is_in_use());
         }
@@ -192,6 +193,7 @@ async fn run(queue: QueryQueue, request: Request, next: Next) -> HttpResult {
     let resources = QueryResources::new(&slot.resources, &limits, &queue.0.readers, &slot.tenants);
     let memory = ReplyMemory(resources.reply_memory.clone());
     parts.extensions.insert(resources.with_queue_time(arrived.elapsed()));
+    // The reference is weak, so that the slot outlives the handler only if an export keeps it.
     parts.extensions.insert(Arc::downgrade(&slot));
     let response = within(limits.query_timeout.duration(), next.run(Request::from_parts(parts, body)));
     let mut response = response.await?;

@@ -1,4 +1,10 @@
-//! Finds series that end up with identical labels while both have samples. Queries would show a mixture of their values, not the sum.
+//! Finds series that end up with identical labels while both have samples. Queries would show a mixture of
+//! their values, not the sum.
+//!
+//! For example, a rule that drops `pod` turns `up{pod="a"}` and `up{pod="b"}` into one series. `compare`
+//! groups the source series by their labels after the rules, including stored series that the rules do not
+//! select. `simultaneous` keeps the sources whose time ranges overlap. `find_after_active_rules` repeats the
+//! check with the active rules applied first, and the result with more colliding series is reported.
 
 use super::example::{LabelMap, label_map};
 use super::trial::{STREAM_BYTES, Trial, times_of};
@@ -17,7 +23,7 @@ const SOURCES_MAX: usize = 3;
 
 #[derive(Default, Serialize)]
 pub struct Collisions {
-    /// Number of series, as they are before the rules, that collide with another one.
+    /// Number of original series that collide with another one after the rules.
     series: usize,
     examples: Vec<Collision>,
 }
@@ -29,7 +35,7 @@ struct Collision {
     from: Vec<LabelMap>,
 }
 
-/// Times of the first and last sample, and the labels before the rules.
+/// An original series: the times of its first and last sample, and its labels before the rules.
 type Source<'a> = ((i64, i64), &'a Labels);
 
 /// Returns the number of streams after the rules, and the collisions.
@@ -67,8 +73,8 @@ pub async fn find(
     Ok((count, collisions))
 }
 
-/// Finds collisions after first applying the active rules. Series stored before an active rule still have the labels that it removes, which
-/// can hide a collision.
+/// Finds collisions after first applying the active rules. Series that were stored before an active rule took
+/// effect still have the labels that it removes, which can hide a collision.
 async fn find_after_active_rules(
     preview: &Preview,
     trial: Arc<Trial>,
@@ -90,7 +96,7 @@ async fn find_after_active_rules(
             changed.chain(others.iter().map(|stats| (&stats.stream.labels, times_of(stats))))
         {
             base::pool::check_cancelled()?;
-            // The labels are held as they are after the active rules, and after all rules.
+            // Two label sets are held for each series: after the active rules, and after all rules.
             lease.grow(2 * (STREAM_BYTES + labels.bytes().len() as u64))?;
             for output in trial.try_stream(&active, labels)?.0 {
                 let known = arriving.entry(output).or_insert(times_ns);
@@ -118,6 +124,8 @@ fn new_names(trial: &Trial) -> Option<Result<Matcher>> {
     (!names.is_empty()).then(|| Matcher::new(METRIC_NAME, MatchOp::Regex, &names.join("|")))
 }
 
+/// Returns the number of resulting series and their collisions. A resulting series is not counted if it
+/// already exists among `others`, outside the trial.
 fn compare(trial: &Trial, others: &[StreamStats]) -> (usize, Collisions) {
     let mut sources = HashMap::<&Labels, Vec<Source<'_>>>::new();
     for (labels, fate) in &trial.streams {
@@ -148,11 +156,14 @@ fn among<'a>(sources: impl Iterator<Item = (&'a Labels, Vec<Source<'a>>)>) -> Co
     Collisions { series: groups.iter().map(|(_, from)| from.len()).sum(), examples: examples.collect() }
 }
 
-/// The sources whose times overlap those of another one. Series that follow each other, as after a restart, do not collide.
+/// Returns the sources whose time ranges overlap that of another source. Series that follow each other, as
+/// after a restart, do not collide.
 fn simultaneous(mut sources: Vec<Source<'_>>) -> Vec<&Labels> {
     sources.sort_by_key(|&(times_ns, labels)| (times_ns, labels.bytes()));
     let (mut found, mut latest_ns) = (Vec::new(), None);
     for (at, &((first_ns, last_ns), labels)) in sources.iter().enumerate() {
+        // In order of start time, a source overlaps an earlier one if it starts by the latest end so far, and
+        // a later one if the next starts by its end.
         if Some(first_ns) <= latest_ns
             || sources.get(at + 1).is_some_and(|((next_ns, _), _)| *next_ns <= last_ns)
         {

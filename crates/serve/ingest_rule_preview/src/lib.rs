@@ -1,4 +1,10 @@
-//! Previews ingest rules by running stored rows through the same rule engine as pushes, and comparing the output with the input.
+//! Previews ingest rules by running stored rows through the same rule engine as pushes, and comparing the
+//! output with the input.
+//!
+//! `Preview::report` lists the streams that the rules may select. It reads all their rows if that fits the
+//! size and time limits (`read_all`), and otherwise a weighted sample (`read_sample`, `pieces`). A `Trial`
+//! applies the rules and accumulates the totals. From it, `collisions` finds series that would be merged, and
+//! `dependents` finds the queries that would be affected.
 
 #![deny(missing_docs)]
 
@@ -189,7 +195,7 @@ impl Preview {
         })
     }
 
-    /// Conditions that hold for every stream that any rule selects.
+    /// Returns the matchers that all rules have in common. Every stream that any rule selects matches them.
     async fn matchers(&self) -> Result<Vec<Matcher>> {
         let mut common: Option<Vec<Matcher>> = None;
         for rule in &self.rules {
@@ -206,7 +212,8 @@ impl Preview {
         }
         let mut matchers = common.unwrap_or_default();
         if self.signal.has_attribute_labels() && !matchers.is_empty() {
-            // TraceQL also finds a text in an array, which is stored under another label.
+            // TraceQL also matches a string inside an array, which is stored under another label. A matcher
+            // is dropped if such a label exists, because it would miss those streams.
             let names = self.store.label_names(self.selection(&[], self.range).stream_query()).await?;
             matchers.retain(|matcher| {
                 !TextType::labels_of(&matcher.name)
@@ -261,6 +268,8 @@ impl Preview {
         Ok(trial)
     }
 
+    /// Runs a weighted sample of `streams` through the rules. If time runs out, the pieces read so far are
+    /// scaled up to represent all of them.
     async fn read_sample(&self, mut trial: Trial, streams: Arc<[StreamStats]>) -> Result<Trial> {
         let (listed, range, bytes_max) = (streams.clone(), self.range, self.read_bytes_max);
         let pieces = self.pool.run(move || pieces::choose(&listed, range, bytes_max)).await?;
@@ -290,6 +299,7 @@ impl Preview {
         self.pool.run(move || trial.add_unread(&streams, deadline).map(|()| trial)).await?
     }
 
+    /// Reads the rows of `piece` and keeps one per stride.
     fn read_piece(&self, piece: Piece) -> BoxFuture<'_, Result<(Piece, Vec<RowColumns>, Lease)>> {
         Box::pin(async move {
             let matchers: Result<Vec<_>> =

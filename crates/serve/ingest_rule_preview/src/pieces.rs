@@ -1,5 +1,10 @@
-//! Selects the data sample for a preview. All stored runs are laid end to end, by stream and time, and this sequence is divided into steps
-//! of equal byte size. One run is read per step, and an evenly spread subset of its rows represents the step.
+//! Selects the data sample for a preview. All stored runs are laid end to end, by stream and time, and this
+//! sequence is divided into steps of equal byte size. One run is read per step, and an evenly spread subset
+//! of its rows represents the step.
+//!
+//! For example, 1 GiB of data gives steps of 1 MiB. `choose` picks a pseudo-random point in each step. A run
+//! of 64 KiB that contains such a point becomes a `Piece` with the weight 16. A run of at least 1 MiB is
+//! always read, with the weight 1.
 //!
 //! The cost does not grow with the tenant's data. Sampling time windows across all streams would decode a page of every stream for each
 //! window, and would miss bursts.
@@ -22,7 +27,7 @@ pub struct Piece {
     bytes: f64,
     /// Inverse of the probability that this piece was chosen.
     weight: f64,
-    /// One of this many rows is used.
+    /// One row in this many is kept.
     stride: u64,
     /// Index of the first step that falls into this piece.
     step: u64,
@@ -39,7 +44,8 @@ impl Piece {
         self.weight * self.stride as f64
     }
 
-    /// Keeps one row per stride. Its offset varies, because logs are often periodic. `first` is the position of `rows` in the piece.
+    /// Keeps one row per stride. The row's offset within the stride varies, because logs are often periodic.
+    /// `first` is the index of the first of `rows` within the piece.
     pub fn thin(&self, rows: &RowColumns, first: u64) -> RowColumns {
         let is_kept =
             |at: u64| at % self.stride == scatter(at / self.stride * STEPS + self.step) % self.stride;
@@ -52,7 +58,8 @@ pub fn scatter(number: u64) -> u64 {
     fingerprint(&number.to_le_bytes())
 }
 
-/// The part of `run` in `range` with its bytes, if rows are spread evenly over time.
+/// Returns the part of `run` that lies in `range`, and its size in bytes, assuming that rows are spread
+/// evenly over time.
 fn clip(run: &RunStats, range: TimeRange) -> Option<(TimeRange, f64)> {
     let whole = TimeRange::new(run.min_ns, run.max_ns.saturating_add(1));
     let part = TimeRange::new(whole.start_ns.max(range.start_ns), whole.end_ns.min(range.end_ns));
@@ -70,7 +77,8 @@ pub fn bytes_within(streams: &[StreamStats], range: TimeRange) -> f64 {
         .sum()
 }
 
-/// Divides a stream into ranges that do not overlap, each with its bytes.
+/// Divides a stream into disjoint time ranges, each with its size in bytes. Overlapping runs are merged, and
+/// the result is split where it exceeds `PIECE_BYTES_MAX`.
 fn divide(stats: &StreamStats, range: TimeRange) -> Vec<(TimeRange, f64)> {
     let mut runs: Vec<_> = stats.runs.iter().filter_map(|run| clip(run, range)).collect();
     runs.sort_by_key(|(range, _)| range.start_ns);
@@ -122,7 +130,8 @@ pub fn choose(streams: &[StreamStats], range: TimeRange, bytes_max: u64) -> Vec<
             }
         }
     }
-    // Multiples of the golden ratio spread evenly at every length, and follow no period of the data.
+    // Shuffle the pieces by multiples of the golden ratio, which spreads every prefix evenly and follows no
+    // period in the data.
     let mut ordered: Vec<_> = (0u64..).map(|at| at.wrapping_mul(0x9e37_79b9_7f4a_7c15)).zip(pieces).collect();
     ordered.sort_by_key(|(key, _)| *key);
     ordered.into_iter().map(|(_, piece)| piece).collect()

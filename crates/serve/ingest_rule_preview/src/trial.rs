@@ -23,7 +23,7 @@ const MADE_UP_LINES: i64 = 32;
 
 const EXAMPLES_MAX: usize = 5;
 
-/// Memory of each [`Chunks`].
+/// Maximum memory of each [`Chunks`].
 const CHUNKS_BYTES_MAX: u64 = 8 << 20;
 
 /// Memory overhead per label set, beyond its bytes, in this module's tables and in the collision tables.
@@ -57,7 +57,8 @@ pub struct Chunk {
     pub after: Batch,
 }
 
-/// An even sample of chunks with a bounded size.
+/// A uniform sample of chunks, bounded in size. Each chunk gets a pseudo-random rank, and the highest ranks
+/// are evicted first.
 #[derive(Default)]
 pub struct Chunks {
     pub by_rank: BTreeMap<u64, Chunk>,
@@ -108,7 +109,8 @@ pub struct Trial {
     /// Set if the rules' output would exceed a limit, with the reason.
     pub rejection: Option<String>,
     pub warnings: Vec<String>,
-    /// Rows that are used in place of an unread stream's rows, and how many of them the rules kept.
+    /// The chunk of which the rules kept the most rows, and that number. Its rows are used in place of an
+    /// unread stream's rows.
     stand_in: Option<(RowColumns, u64)>,
     is_sample: bool,
     stream_memory: Lease,
@@ -171,6 +173,7 @@ impl Trial {
                 if before.bytes() == after.bytes() { Vec::new() } else { affected(labels, &rows, &after) };
             self.before.add(&before, weight);
             self.after.add(&after, weight);
+            // The output rows that are not unchanged input rows are the changed ones.
             self.changed_rows +=
                 after.row_count().saturating_sub((rows.len() - affected.len()) as u64) as f64 * weight;
             self.read_rows += rows.len() as u64;
@@ -203,8 +206,8 @@ impl Trial {
         Ok(Chunk { before, after: applied.batch })
     }
 
-    /// Applies `rules` to made-up samples or lines of the stream `labels`. Returns the streams to which they go, and whether any
-    /// row is dropped.
+    /// Applies `rules` to synthetic samples or log lines of the stream `labels`. Returns the streams in which
+    /// they end up, and whether any row is dropped.
     pub fn try_stream(&self, rules: &RuleSet, labels: &Labels) -> Result<(HashSet<Labels>, bool)> {
         let level = LEVEL_LABELS.iter().find_map(|name| labels.get(name));
         let (metadata, sample) =
@@ -250,8 +253,10 @@ impl Trial {
         }
     }
 
-    /// Finds what the rules do to each of `streams`, because the number of distinct label sets cannot be extrapolated from a sample. If no
-    /// row of a stream was read or kept, the rules are tried with another stream's rows. That is exact for rules that only look at labels.
+    /// Determines what the rules do to each of `streams`, because the number of distinct label sets cannot be
+    /// extrapolated from a sample. If no row of a stream was read or kept, the rules are tried on substitute
+    /// rows: a synthetic sample, or another stream's lines or spans. That is exact for rules that look only
+    /// at labels.
     pub fn add_unread(&mut self, streams: &[StreamStats], deadline: Instant) -> Result<()> {
         self.is_sample = true;
         let (body, stand_in, mut skipped) = (float_body(1.0), self.stand_in.take().unwrap_or_default().0, 0);
@@ -282,7 +287,7 @@ impl Trial {
         Ok(())
     }
 
-    /// Applies the rules to the first of `rows`, and to all only if that one is dropped.
+    /// Applies the rules to the first of `rows`. If that row is dropped, applies them to all rows.
     fn apply_until_kept(&mut self, labels: &Labels, rows: &[RowRef<'_>]) -> Result<Batch> {
         let after = self.apply(labels, &rows[..1])?.after;
         Ok(if after.is_empty() && rows.len() > 1 { self.apply(labels, rows)?.after } else { after })

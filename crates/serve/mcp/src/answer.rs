@@ -15,7 +15,7 @@ pub const ANSWER_BYTES_MAX: usize = 12_000;
 const LABELS_MAX: usize = 20;
 pub const VALUE_CHARS_MAX: usize = 150;
 
-/// The items of an array; none of any other value.
+/// Returns the items of an array, or an empty slice for any other value.
 pub fn items(value: &Value) -> &[Value] {
     value.as_array().map_or(&[], Vec::as_slice)
 }
@@ -78,14 +78,19 @@ pub fn labels<'a>(pairs: impl IntoIterator<Item = (&'a str, &'a Value)>) -> Map<
     labels
 }
 
-/// The fields of an object; none of any other value.
+/// Iterates over the fields of an object. Any other value has no fields.
 pub fn fields(value: &Value) -> impl Iterator<Item = (&str, &Value)> {
     value.as_object().into_iter().flatten().map(|(name, value)| (name.as_str(), value))
 }
 
-/// Adds `notes` to `answer`, and drops the last items of its largest lists until it has at most [`ANSWER_BYTES_MAX`].
+/// Adds `notes` to `answer`, and shortens it until its JSON has at most `ANSWER_BYTES_MAX` bytes or all its
+/// top-level lists are empty.
+///
+/// Each round drops the last eighth of the largest list. Every shortened list gets a note, which also counts
+/// towards the size.
 pub fn finish(mut answer: Value, mut notes: Vec<String>) -> Value {
     let size = |value: &Value| value.to_string().len();
+    // `shortened` holds the name and the original length of each list that was cut.
     let (own_notes, mut shortened) = (notes.len(), Vec::<(String, usize)>::new());
     loop {
         notes.truncate(own_notes);

@@ -8,7 +8,10 @@
 //! the outbox. The outbox therefore holds only what servers may see, and a source's position is stored
 //! together with everything that was derived from its lines.
 //!
-//! Data has three forms: log lines, series and OTLP requests. It is converted when a step needs another form.
+//! Data has three forms: log lines, series and OTLP requests. `Graph::lines`, `Graph::series` and
+//! `Graph::telemetry` each send one form along a route, and `Graph::enter` runs one step on OTLP data. They
+//! call each other recursively, converting the data when a step needs another form, and collect whatever
+//! reaches a server in an `Output`.
 
 mod hosts;
 mod input;
@@ -59,6 +62,7 @@ const DEPTH_MAX: usize = 64;
 #[derive(Debug, Default)]
 pub struct Graph {
     nodes: Vec<Node>,
+    /// Maps the name of each step to its index in `nodes`.
     places: BTreeMap<String, usize>,
     settings: GraphSettings,
     pods: PodTable,
@@ -82,7 +86,7 @@ struct Server {
     name: String,
     /// Names in routes and records.
     buffer_names: PerSignal<String>,
-    /// Whether it gets logs in OTLP, and not as lines.
+    /// Whether it receives logs as OTLP rather than as Loki lines.
     has_otlp_logs: bool,
     /// Whether its URL is the OTLP endpoint of Loki or Trefoil.
     is_loki_otlp: bool,
@@ -91,6 +95,7 @@ struct Server {
 }
 
 impl Server {
+    /// Whether `servers` includes this server. `None` stands for all servers.
     fn is_among(&self, servers: &Servers) -> bool {
         let is_own = |name: &String| Signal::ALL.into_iter().any(|signal| self.buffer_names[signal] == *name);
         servers.as_ref().is_none_or(|servers| servers.iter().any(is_own))
@@ -135,7 +140,7 @@ pub struct Output {
     pub requests: Vec<(SignalRequest, Servers)>,
     /// Spans that await a sampling decision, each with the index of its sampling step.
     undecided: Vec<(usize, SignalRequest)>,
-    /// Changes of the lines that stages hold, for [`Delivery::positions`].
+    /// Changes to the lines that stages are holding back, to be stored through `Delivery::positions`.
     positions: Vec<(String, String)>,
     /// Error of a processor that failed and therefore dropped its input.
     failure: Option<String>,
@@ -190,7 +195,8 @@ impl Graph {
         &self.settings
     }
 
-    /// Whether a source of `config` without `send_to` can keep this graph when `new` replaces it.
+    /// Whether a source in `config` that has no `send_to` can keep using this graph after a reload replaces
+    /// it with `new`.
     pub fn is_same_without_routes(&self, new: &Self, config: &AgentConfig) -> bool {
         // The form in which log records are stored depends on the clients.
         let has_records = config.scrape_configs.iter().any(|job| job.receiver.is_some())
@@ -286,6 +292,7 @@ impl Graph {
 
     /// Whether data from requests in `protocol` can reach any server along `route`.
     fn is_sent(&self, route: &Route, protocol: Protocol) -> bool {
+        // Search the graph depth-first. A step can change the protocol, so it is visited once per protocol.
         let (mut open, mut seen) = (vec![(route, protocol)], BTreeSet::new());
         while let Some((route, protocol)) = open.pop() {
             let gets =
@@ -392,6 +399,7 @@ impl Graph {
         }
         let mut output = Output::default();
         self.pass_records(&mut delivery.entries, now_ns, &mut output);
+        // Consecutive entries that share a route are processed together.
         let mut rest = std::mem::take(&mut delivery.entries).into_iter().peekable();
         while let Some(first) = rest.next() {
             let Some(route) = first.route.clone().filter(|route| route.has_steps()) else {
@@ -484,6 +492,7 @@ impl Graph {
         if data.is_empty() {
             return;
         }
+        // If the route has no servers, its last step takes ownership of `data`, which saves one clone.
         let (last, others) = match (route.nodes.split_last(), &route.servers) {
             (Some((last, others)), Some(servers)) if servers.is_empty() => (Some(last), others),
             _ => (None, &route.nodes[..]),
@@ -497,8 +506,10 @@ impl Graph {
         }
     }
 
-    /// Returns the log servers among `servers` for which `is_chosen` is true. Logs for all servers keep
-    /// `None` instead of a list of names, so that they survive a change of a URL.
+    /// Returns the log servers among `servers` for which `is_chosen` is true.
+    ///
+    /// If `servers` is `None` (all servers) and every log server is chosen, the result is also `None` instead
+    /// of a list of names. Buffered logs then survive a change of a server's URL.
     fn log_servers(&self, servers: &Servers, is_chosen: impl Fn(&Server) -> bool) -> Servers {
         let clients = self
             .settings

@@ -1,4 +1,9 @@
-//! Batches of records, as producers send them and brokers keep them (version 2).
+//! Encodes and decodes Kafka record batches (format version 2), as producers send them and brokers store
+//! them.
+//!
+//! A batch has a fixed header of 61 bytes, followed by its records, which may be compressed. Each record
+//! stores its offset and time as varint deltas from those in the header. `encode` builds a batch. `Batches`
+//! iterates over the batches in a fetch response, and `Records` over the records of one batch.
 
 mod compression;
 
@@ -62,7 +67,7 @@ pub struct Record {
 }
 
 impl Record {
-    /// Value of the header `name`, in any case.
+    /// Returns the value of the header `name`, which is compared case-insensitively.
     pub fn header(&self, name: &str) -> Option<Bytes> {
         let mut headers = Reader(self.headers.clone());
         for _ in 0..headers.varint().ok()? {
@@ -110,6 +115,8 @@ pub fn checksum(bytes: &[u8]) -> [u8; 4] {
 /// A failure of the compressor.
 pub fn encode(records: &[Record], compression: Compression) -> Result<Vec<u8>> {
     let first_ms = records.first().map_or(0, |record| record.time_ms);
+    // `all` collects the encoded records. `start` is scratch space for the fields before a record's value,
+    // whose size is needed for the record's length prefix.
     let (mut all, mut start) =
         (Writer(Vec::with_capacity(records.iter().map(Record::bytes).sum())), Writer::default());
     for (at, record) in (0..).zip(records) {
@@ -193,6 +200,7 @@ impl Batches {
         Self { rest: bytes, aborted }
     }
 
+    /// Checks and decompresses one batch. Returns the values for `Batch::end` and `Batch::records`.
     fn open(&mut self, bytes: &Bytes, offset: i64) -> (Option<i64>, Result<Records>) {
         if bytes.get(VERSION_AT).is_some_and(|version| *version < VERSION) {
             let error = Error::corrupt("the message has a format from before Kafka 0.11");
@@ -204,6 +212,7 @@ impl Batches {
         };
         let end = offset.checked_add(i64::from(header.last_delta) + 1);
         if bytes[CHECKSUM_START..CHECKSUM_END] != checksum(&bytes[CHECKSUM_END..]) {
+            // The header itself may be damaged. Trust its end offset only if the record count agrees.
             let is_certain = i64::from(header.count) == i64::from(header.last_delta) + 1;
             return (end.filter(|_| is_certain), Err(Error::corrupt("the checksum of the batch is wrong")));
         }
@@ -211,6 +220,7 @@ impl Batches {
             transaction.producer == header.producer && transaction.first_offset <= offset
         };
         let is_aborted = header.attributes & TRANSACTIONAL != 0 && self.aborted.iter().any(has_begun);
+        // A control batch marks the end of its producer's transaction.
         if header.attributes & CONTROL != 0 {
             self.aborted.retain(|transaction| !has_begun(transaction));
         }
@@ -242,7 +252,7 @@ impl Iterator for Batches {
     }
 }
 
-/// The records of a batch, decoded one by one. Nothing follows an error.
+/// The records of a batch, decoded one by one. The iteration ends after an error.
 pub struct Records {
     header: Header,
     rest: Reader,

@@ -23,7 +23,7 @@ const API_VERSION: &str = "coordination.k8s.io/v1";
 const GROUP_LABEL: &str = "trefoil.io/group";
 /// Annotation with the names of all members, separated by commas.
 const MEMBERS: &str = "trefoil.io/members";
-/// Renewals within the duration of a Lease.
+/// Number of renewals within the duration of a Lease.
 const RENEWALS: u32 = 3;
 /// Longest name of a group, which is the value of a label.
 const NAME_BYTES_MAX: usize = 63;
@@ -58,7 +58,7 @@ pub struct Membership {
     namespace: String,
     name: String,
     duration: Duration,
-    /// Whether it works alone while Leases are forbidden.
+    /// Whether the agent works alone if it is not permitted to use Leases.
     is_optional: bool,
 }
 
@@ -76,7 +76,7 @@ struct Leadership {
 /// State of a member between its steps.
 struct State {
     watcher: ObjectWatcher<Lease>,
-    /// The Lease of the group as it was seen last, and since when.
+    /// The group's Lease as it was last seen, and the time at which it last changed.
     seen: (Option<Lease>, Instant),
     leadership: Option<Leadership>,
     members: Vec<String>,
@@ -108,7 +108,8 @@ impl Membership {
         }
     }
 
-    /// A member that is called `machine`, unless `config` names it. Sends no request.
+    /// Creates a member that is named after the host `machine`, unless `config` gives it a name. Sends no
+    /// request.
     ///
     /// # Errors
     /// [`base::ErrorKind::Invalid`] for settings that cannot be used, and without a cluster.
@@ -144,8 +145,9 @@ impl Membership {
         GroupView::Member { name: self.name.clone(), is_elected: false, members: Vec::new() }
     }
 
-    /// Keeps `group` up to date until `stop` returns, and hands the work over to the others then. `report` learns the error of each
-    /// renewal. While the API server is down, targets stay where they are and no agent is elected.
+    /// Keeps `group` up to date until `stop` completes, and then hands the work over to the other members.
+    /// `report` receives the result of each renewal. While the API server is down, targets stay where they
+    /// are and no agent is elected.
     pub fn run(
         self,
         group: Group,
@@ -169,6 +171,8 @@ impl Membership {
         })
     }
 
+    /// Runs `step` and publishes the result to `group`, whenever a renewal is due, a watched Lease changes,
+    /// or the group's Lease expires. Never returns.
     async fn take_part(&self, state: &mut State, group: &Group, report: &Report) {
         let (mut next, mut is_alone) = (Instant::now(), false);
         state.watcher.ready().await;
@@ -177,7 +181,8 @@ impl Membership {
             if is_due {
                 next = Instant::now() + self.duration / RENEWALS;
             }
-            // The leader steps down before the others may take over, even in the middle of a request.
+            // The leader steps down after 5/6 of the duration, even in the middle of a request, so that it
+            // has stopped before another member may take over.
             let end = state.leadership.as_ref().map_or(Instant::now(), |leadership| leadership.renewed)
                 + self.duration * 5 / 6;
             let result = tokio::time::timeout_at(end, self.step(state, is_due)).await;
@@ -220,6 +225,7 @@ impl Membership {
         renewed.and(stepped)
     }
 
+    /// Renews this member's own Lease, or creates it if it does not exist.
     async fn renew_own(&self) -> Result<()> {
         let name = self.lease_name(&self.name);
         let lease = self.lease(json!({"name": name, "labels": {GROUP_LABEL: self.group}}), &self.name);
@@ -235,7 +241,8 @@ impl Membership {
         Ok(())
     }
 
-    /// Takes the members from the Lease of the group, and takes the Lease if it is free.
+    /// Reads the list of members from the group's Lease. Becomes the leader if that Lease is free, has
+    /// expired, or already names this member.
     async fn follow(&self, state: &mut State) -> Result<()> {
         let lease = state.watcher.get(&self.namespace, &self.group).map(|lease| (*lease).clone());
         if lease != state.seen.0 {
@@ -306,7 +313,8 @@ impl Membership {
 
     async fn leave(&self, state: &State) -> Result<()> {
         self.api.write(Method::DELETE, &self.path(&self.lease_name(&self.name)), None).await?;
-        // A renewal may have been under way, so the version is requested.
+        // A renewal may have been in flight, so the current version is fetched rather than taken from
+        // `state`.
         if state.leadership.is_some()
             && let Some(object) = self.api.get(&self.path(&self.group)).await?
         {

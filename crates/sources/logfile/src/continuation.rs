@@ -23,7 +23,7 @@ const TRACE_STARTS: &[&[u8]] = &[
     b"ORA-06512: ",
     b"note: run with `RUST_BACKTRACE",
     b"note: Some details are omitted",
-    // MySQL and MariaDB end their message that they are ready with this line.
+    // MySQL and MariaDB print this as the last line of their "ready for connections" message.
     b"Version: '",
 ];
 /// The lines that enclose the crash report of Redis.
@@ -52,7 +52,7 @@ const TRACE_ENDS: &[&[u8]] = &[
 const EXCEPTION_ENDS: &[&[u8]] =
     &[b"Exception", b"Error", b"Warning", b"Throwable", b"Interrupt", b"Exit", b"Iteration", b"Failure"];
 
-/// Whether `line` has the form of a continuation, whatever stands before it.
+/// Whether `line` looks like the continuation of an entry, regardless of the preceding lines.
 pub fn looks_like_continuation(line: &[u8]) -> bool {
     matches!(line.first(), None | Some(b' ' | b'\t'))
         || closes_bracket(line)
@@ -91,9 +91,9 @@ pub(crate) fn is_trace_line(line: &[u8]) -> bool {
     }
 }
 
-/// Whether `line` belongs to a trace that stands before it.
+/// Whether `line` is part of a stack trace, provided that it follows one.
 pub(crate) fn ends_trace(line: &[u8]) -> bool {
-    // PHP puts a word before each further exception of a chain.
+    // PHP prefixes each further exception of a chain with `Next`.
     TRACE_ENDS.iter().any(|start| line.starts_with(start))
         || matches!(line, [b'#', b'0'..=b'9', ..])
         || line.strip_prefix(b"Next ").is_some_and(|rest| exception_name(rest).is_some())
@@ -107,7 +107,8 @@ fn is_ruby_frame(line: &[u8]) -> bool {
         && words.next().is_some_and(|method| memchr::memmem::find(method, b"': ").is_none())
 }
 
-/// ``/srv/shop.rb:3:in `pay': no card (KeyError)``, with which a crash of Ruby and each of its causes begin.
+/// Whether `line` starts a Ruby crash or one of its causes, such as ``/srv/shop.rb:3:in `pay': no card
+/// (KeyError)``.
 pub(crate) fn is_ruby_exception(line: &[u8]) -> bool {
     line.split(|byte| *byte == b' ').next().is_some_and(|place| place.ends_with(b":in"))
         && memchr::memmem::find(line, b"': ").is_some()
@@ -179,7 +180,7 @@ pub(crate) fn begins_with_tag(line: &[u8]) -> bool {
     matches!(line, [b'<', b'/' | b'!' | b'a'..=b'z' | b'A'..=b'Z', ..])
 }
 
-/// `/srv/shop.js:12` or `node:events:495`
+/// Whether `line` is a Node.js source location, such as `/srv/shop.js:12` or `node:events:495`.
 pub(crate) fn is_script_location(line: &[u8]) -> bool {
     let is_builtin = line.starts_with(b"node:");
     if !is_builtin && !line.starts_with(b"/") && !line.starts_with(b"file://") {
@@ -204,7 +205,7 @@ pub(crate) fn links_tracebacks(line: &[u8]) -> bool {
         || line.starts_with(b"The above exception was the direct cause")
 }
 
-/// The name with which a line such as `shop.OutOfStock: 7` or `KeyboardInterrupt` begins.
+/// Returns the type name at the start of a line such as `shop.OutOfStock: 7` or `KeyboardInterrupt`.
 pub(crate) fn type_name(line: &[u8]) -> Option<&[u8]> {
     let is_name = |byte: &&u8| byte.is_ascii_alphanumeric() || matches!(byte, b'.' | b'_' | b'$' | b'\\');
     let (name, rest) = line.split_at(line.iter().take_while(is_name).count());
@@ -225,7 +226,8 @@ pub(crate) fn repeats_header(first: &[u8], line: &[u8]) -> bool {
         &[b"DETAIL:  ", b"HINT:  ", b"QUERY:  ", b"CONTEXT:  ", b"STATEMENT:  ", b"LOCATION:  "];
     let (common, rest) =
         line.split_at(first.iter().zip(line).take_while(|(one, other)| one == other).count());
-    // The levels `LOG` and `DEBUG` begin like the names of two parts.
+    // The common prefix can reach into the keyword, because `LOG` and `DEBUG` begin like `LOCATION` and
+    // `DETAIL`. Go back to the start of that word.
     let word_start = common.iter().rposition(|byte| !byte.is_ascii_uppercase()).map_or(0, |at| at + 1);
     let is_php_frame = || {
         rest.starts_with(b"Stack trace:")

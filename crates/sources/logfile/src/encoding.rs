@@ -45,7 +45,8 @@ pub fn of_start(start: &[u8]) -> Option<Encoding> {
     if let Some((encoding, _)) = encoding_rs::Encoding::for_bom(start) {
         return Some(Encoding(encoding));
     }
-    // In UTF-16 every other byte of ASCII text is zero.
+    // In UTF-16, every other byte of ASCII text is zero: those at odd offsets in little-endian, and those at
+    // even offsets in big-endian.
     let zeros = |first: usize| start.iter().skip(first).step_by(2).filter(|byte| **byte == 0).count();
     let (even, odd) = (zeros(0), zeros(1));
     let pairs = start.len() / 2;

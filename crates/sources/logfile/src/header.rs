@@ -2,7 +2,7 @@
 
 use crate::time::{TimePlace, own_time, parse};
 
-/// A level stands within this many bytes of the start of its line.
+/// A level is recognised only within this many bytes of the start of a line.
 const LEVEL_BYTES_MAX: usize = 100;
 /// Loggers pad a level with at most this many spaces.
 const PADDING_MAX: usize = 3;
@@ -16,7 +16,7 @@ const METHODS: &[&[u8]] = &[b"GET /", b"POST /", b"PUT /", b"PATCH /", b"DELETE 
 pub(crate) enum Header {
     /// The level is a warning or worse.
     Problem,
-    /// The level is lower.
+    /// The level is below warning.
     Ordinary,
     /// The line describes a request in an access log.
     Request,
@@ -44,7 +44,9 @@ pub(crate) fn has_header(line: &[u8]) -> bool {
         let begins_with_level = first_level(line).is_some_and(|(at, _)| matches!(line[..at], [] | [b'[']));
         return line.starts_with(b"{\"") || is_request(line) || begins_with_level || own_time(line).is_some();
     }
-    // The fields of a printed object are indented by two spaces, and can be dates or have the name `error`.
+    // An indented line has a header only if it starts with a padded level in capitals, or with one space
+    // before a time or request. The fields of a printed object must not match: they are indented by two
+    // spaces, and can be dates or have the name `error`.
     let has_padded_level =
         || first_level(text).is_some_and(|(at, _)| at == 0 && text[1].is_ascii_uppercase());
     line[0] == b' '
@@ -52,8 +54,8 @@ pub(crate) fn has_header(line: &[u8]) -> bool {
             || (padding == 1 && (is_request(text) || parse(text).is_some())))
 }
 
-/// Whether `line` is the header of a message that begins on the next line: a timestamp alone, or with a class and a method as
-/// `java.util.logging` writes it. `next` is that line.
+/// Whether `line` is the header of a message that begins on the following line, `next`. Such a header is a
+/// timestamp, either alone or followed by a class and a method, as `java.util.logging` writes it.
 pub(crate) fn is_header_of(line: &[u8], next: &[u8]) -> bool {
     let Some((_, length)) = parse(line) else { return false };
     let source = line[length..].trim_ascii();
@@ -61,7 +63,7 @@ pub(crate) fn is_header_of(line: &[u8], next: &[u8]) -> bool {
         return !has_header(next);
     }
     let is_name = |byte: &u8| byte.is_ascii_alphanumeric() || b"._$<> ".contains(byte);
-    // The level is translated, so any word in capitals counts.
+    // The level may be localised, so any word in capitals counts.
     let level = next.iter().take_while(|byte| byte.is_ascii_uppercase() || !byte.is_ascii()).count();
     level > 0
         && matches!(next[level..], [b':', b' '] | [b':', b' ', b'!'..=u8::MAX, ..])
@@ -74,7 +76,8 @@ fn is_request(line: &[u8]) -> bool {
     METHODS.iter().any(|method| line.starts_with(method))
 }
 
-/// The position and kind of the first level in `line`. A word in lower case is a level only beside a bracket, colon or equals sign.
+/// Returns the offset and kind of the first level in `line`. A word in capitals always counts. A word in
+/// lower case counts only after `[` or `=`, or before `]` or `:`.
 fn first_level(line: &[u8]) -> Option<(usize, Header)> {
     let (head, mut start) = (&line[..line.len().min(LEVEL_BYTES_MAX)], 0);
     for word in head.split(|byte| !byte.is_ascii_alphabetic()) {

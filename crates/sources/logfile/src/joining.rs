@@ -1,7 +1,13 @@
 //! Decides whether a line continues the entry before it.
 //!
-//! A line begins an entry unless it looks like a continuation. The decision depends on that entry and the line alone. Nothing is
-//! learned from other entries, because programs mix several loggers in one output.
+//! A line begins a new entry unless it looks like a continuation. The decision depends only on that line and
+//! the preceding entry. Nothing is learned from other entries, because programs mix several loggers in one
+//! output.
+//!
+//! `Part` is a state machine that tracks which part of an entry its last line belongs to. `Part::of_first`
+//! gives the initial state, `relation` classifies the next line, and `after` updates the state once a line is
+//! appended. For example, an error line (`Message`) may be followed by `java.io.IOException: closed`
+//! (`Exception`) and then by indented `at …` frames (`Trace`).
 
 use crate::colors::without_colors;
 use crate::continuation::{
@@ -28,7 +34,7 @@ pub enum Relation {
     Begins,
     /// The line looks like a continuation.
     Continues,
-    /// The line has a timestamp, but the same log call has written it.
+    /// The line repeats the entry's timestamp, but was written by the same log call.
     RepeatsHeader,
     /// The line has neither a header nor the form of a continuation.
     Unknown,
@@ -39,9 +45,9 @@ pub enum Relation {
 pub enum Part {
     /// The message, before any stack trace.
     Message,
-    /// An object in JSON, which ends with its line.
+    /// A single-line JSON object, which is a complete entry.
     Object,
-    /// A slow query of MySQL, whose text can be anything.
+    /// An entry in MySQL's slow query log, which can contain any text.
     Query,
     /// The source location of a Node.js crash. A line of source code follows it.
     Location,
@@ -50,7 +56,7 @@ pub enum Part {
         /// How many more lines the message may have.
         lines_left: u8,
     },
-    /// The frames of a traceback of Python, which the exception follows.
+    /// The frames of a Python traceback. The exception comes after them.
     Traceback,
     /// The sentence that announces the next traceback of a chain.
     Link,
@@ -188,7 +194,8 @@ impl Part {
         }
     }
 
-    /// Whether `line`, which has no header and no mark of a stack trace, belongs to `entry`.
+    /// Whether `line`, which has neither a header nor the form of a stack trace line, belongs to `entry`.
+    /// `first` is the entry's first line.
     fn takes_bare_line(self, entry: &[u8], first: &[u8], line: &[u8]) -> bool {
         let is_indented = line.first().is_some_and(u8::is_ascii_whitespace);
         match self {
@@ -225,7 +232,8 @@ fn may_have_traceback(first: &[u8]) -> bool {
     }
 }
 
-/// Whether indented lines belong to `entry`. Programs without a logger also indent messages of their own.
+/// Whether indented lines belong to `entry`. Indentation alone is not enough, because programs without a
+/// logger also indent separate messages.
 fn has_indented_body(entry: &[u8], first: &[u8]) -> bool {
     let has_further_lines = entry.trim_ascii_end().contains(&b'\n');
     has_further_lines

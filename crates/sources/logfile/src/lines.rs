@@ -1,4 +1,4 @@
-//! Splits a text into lines in UTF-8.
+//! Splits a text into lines, and converts them to UTF-8.
 
 use crate::encoding::{self, Encoding};
 use crate::read_error::read_error;
@@ -12,8 +12,9 @@ const READ_BYTES: usize = 256 << 10;
 
 /// Reads lines without their line breaks (`\n` or `\r\n`).
 ///
-/// Lines that are not UTF-8 are decoded from the legacy encoding that fits the text around the first of them. A text that also
-/// has characters in UTF-8 is damaged instead, and keeps its bytes.
+/// The first non-ASCII line decides the encoding. If it is valid UTF-8, all lines keep their bytes, and
+/// invalid ones count as damaged. Otherwise a legacy encoding is guessed from that line and the buffered text
+/// after it, and is used from then on.
 pub struct LineReader<'a> {
     name: String,
     input: Box<dyn Read + 'a>,
@@ -65,7 +66,7 @@ impl<'a> LineReader<'a> {
             let start = self.start;
             self.start += next;
             self.searched = 0;
-            // A log that was truncated while it was written begins with zeros.
+            // A log that was truncated while its writer had it open begins with zero bytes.
             let zeros = self.buffer[start..start + length].iter().take_while(|byte| **byte == 0).count();
             if zeros > 0 && zeros == length {
                 continue;
@@ -91,7 +92,8 @@ impl<'a> LineReader<'a> {
         memchr::memchr(b'\n', &self.buffer[self.start..]).is_some()
     }
 
-    /// The next bytes of the text, without consuming them: at least `bytes` where a file has them, or what a pipe gives.
+    /// Returns the next bytes without consuming them: at least `bytes` of them, unless the input ends first.
+    /// With `is_live`, it stops reading as soon as it has a complete line.
     ///
     /// # Errors
     /// Errors of the input, unless there is text before them.
@@ -119,7 +121,7 @@ impl<'a> LineReader<'a> {
         !self.is_at_end
     }
 
-    /// Length of the next line, and of the line with its line break.
+    /// Returns the length of the next line without and with its line break, reading more input as needed.
     fn find_line(&mut self) -> Result<Option<(usize, usize)>> {
         loop {
             let rest = &self.buffer[self.start..];
@@ -146,7 +148,7 @@ impl<'a> LineReader<'a> {
         }
     }
 
-    /// Reads more text. The end and errors are noted.
+    /// Reads more text into the buffer. An error is stored in `error`, and ends the input.
     fn fill(&mut self) {
         self.buffer.drain(..self.start);
         self.start = 0;

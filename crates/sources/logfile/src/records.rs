@@ -1,4 +1,7 @@
-//! The parts of a text that can be entries: its lines, the rows of a table, or the events of a JSON document.
+//! Splits a text into records, from which log entries are made: lines, the rows of a table, or the events of
+//! a JSON document.
+//!
+//! `Records::new` detects which of these applies from the start of the text.
 
 use crate::encoding::Encoding;
 use crate::events::{Detection, EventSplitter, detect};
@@ -21,7 +24,8 @@ pub struct Records<'a> {
 }
 
 impl<'a> Records<'a> {
-    /// The records of `lines`. `is_live` returns them as soon as a pipe has them.
+    /// Detects the kind of records in `lines`. With `is_live`, it decides on the first complete lines that
+    /// allow it, instead of waiting for a full sample.
     ///
     /// # Errors
     /// Errors of the input.
@@ -52,6 +56,7 @@ impl<'a> Records<'a> {
         let start = self.lines.peek(SAMPLE_BYTES, is_live)?;
         let lines = lines_of(start);
         let Some(mut splitter) = self.splitter.clone() else {
+            // `open` is the parser state of a table row that continues on the next line.
             let (mut records, mut open) = (Vec::<Vec<u8>>::new(), None);
             for line in lines.filter(|line| !line.is_empty()) {
                 match records.last_mut().filter(|_| open.is_some()) {
@@ -97,7 +102,7 @@ impl<'a> Records<'a> {
         self.event.clear();
         while let Some(line) = self.lines.next_line()? {
             self.event.extend_from_slice(line);
-            // A row that is too long is split, and an error of the input is left for the next call.
+            // A row that is too long is split. A read error is left for the next call.
             let fits = |length: usize| self.event.len() + length < LINE_BYTES_MAX;
             if row.ends_with(line) || !self.lines.next_length().is_some_and(fits) {
                 return Ok(Some(&self.event));
@@ -107,7 +112,7 @@ impl<'a> Records<'a> {
         Ok(Some(&self.event[..]).filter(|row| !row.is_empty()))
     }
 
-    /// Whether the records are the rows of a table, of which none continues another.
+    /// Whether the records are table rows, which are never joined into multi-line entries.
     pub fn is_table(&self) -> bool {
         self.splitter.is_none() && self.table.is_some()
     }

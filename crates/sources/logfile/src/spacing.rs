@@ -1,8 +1,13 @@
 //! Gives distinct timestamps to identical lines that have the same timestamp.
 //!
-//! The store deduplicates lines with the same timestamp and text, because senders retry pushes. But in a log with one-second resolution,
-//! two such lines are two events, so the second is shifted by one nanosecond. The result depends only on the file, so loading the file
-//! again stores no duplicates.
+//! The store deduplicates lines with the same timestamp and text, because senders retry pushes. But in a log
+//! with one-second resolution, two such lines are two events, so the second is shifted by one nanosecond. The
+//! result depends only on the file, so loading the file again stores no duplicates.
+//!
+//! The shift is called an *offset*. The lines `A`, `A`, `B`, `A` with one timestamp get the offsets 0, 1, 1
+//! and 2 ns, which keeps their order. `DuplicateSpacer` remembers only the most recent timestamps. If a
+//! forgotten one may be recurring, its lines start above all offsets that the forgotten timestamps have used
+//! (`PastTimes`).
 
 use base::unit::SECOND_NS;
 use std::collections::{HashMap, HashSet, VecDeque};
@@ -12,7 +17,7 @@ use std::hash::BuildHasher as _;
 const TIMES_MAX: usize = 32;
 /// Maximum number of line texts that are remembered per timestamp.
 const TEXTS_MAX: usize = 1 << 20;
-/// Lines in each of the two generations of a [`FileSpacer`]. Both take about 4 MB.
+/// Number of lines in each of the two generations of a `FileSpacer`. Together they take about 4 MB.
 const GENERATION_LINES: usize = 100_000;
 /// After a rotation or restart, lines may repeat timestamps up to this much older than the newest timestamp seen before it.
 const OVERLAP_NS: i64 = 10 * SECOND_NS;
@@ -41,7 +46,7 @@ impl SpacingMark {
 struct PastTimes {
     /// Newest time of the previous file or process.
     resumed_ns: Option<i64>,
-    /// Oldest and newest of the forgotten times in whole seconds.
+    /// The oldest and newest forgotten timestamps. Only those that are whole seconds count.
     forgotten_ns: Option<(i64, i64)>,
     /// The lowest offset that has not been assigned to any line with these timestamps.
     free_offset_ns: i64,
@@ -73,6 +78,7 @@ struct Moment {
     ts_ns: i64,
     /// The current shift in nanoseconds. It never decreases, which preserves the order of the lines.
     offset_ns: i64,
+    /// Hash of the first text at this offset.
     first_text: u64,
     /// Hashes of further texts at this offset.
     texts: HashSet<u64>,
@@ -82,7 +88,7 @@ struct Moment {
 pub struct DuplicateSpacer {
     /// The last times, the newest at the end.
     moments: VecDeque<Moment>,
-    /// `None` for messages of many senders, whose times overlap all the time.
+    /// `None` for messages from many senders, whose timestamps constantly overlap.
     past: Option<PastTimes>,
     hasher: foldhash::fast::FixedState,
 }
@@ -146,7 +152,7 @@ pub struct FileSpacer {
 
 #[derive(Default)]
 struct Generation {
-    /// The first free offset by the hash of time and text.
+    /// Maps the hash of a timestamp and text to its next free offset.
     offsets_ns: HashMap<u64, i64, foldhash::fast::FixedState>,
     /// The oldest and the newest time.
     times_ns: Option<(i64, i64)>,
@@ -193,6 +199,8 @@ impl FileSpacer {
             .into_iter()
             .filter(|one| one.spans(ts_ns))
             .find_map(|one| one.offsets_ns.get(&key));
+        // A line that is in neither table may still repeat a forgotten one, if its timestamp is in their
+        // range.
         let unknown_ns = if self.forgotten.spans(ts_ns) { self.forgotten.free_offset_ns } else { 0 };
         let offset_ns = known.copied().unwrap_or(unknown_ns).max(spaced_ns - ts_ns);
         newer.offsets_ns.insert(key, offset_ns + 1);

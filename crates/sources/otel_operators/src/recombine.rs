@@ -1,4 +1,8 @@
-//! `recombine`: joins consecutive records of a source.
+//! The `recombine` operator, which joins consecutive records of a source into one.
+//!
+//! Each source has at most one open batch. A record that matches the operator's condition either starts a new
+//! batch (`is_first_entry`) or ends the open one. A batch is also emitted when it reaches a size limit, or
+//! when `flush` finds that it has waited long enough.
 
 use crate::container::FILE_PATH;
 use crate::field::{Field, Root};
@@ -9,10 +13,10 @@ use config::keys::Keys;
 use std::collections::BTreeMap;
 use template::go::{parse_duration_ns, parse_size};
 
-/// Memory at which a batch is passed on, whatever the settings say.
+/// A batch that uses more memory than this is emitted, regardless of the settings.
 const BATCH_BYTES_MAX: usize = 16 << 20;
 
-/// Memory of all batches at which all of them are passed on.
+/// If the open batches together use more memory than this, all of them are emitted.
 const HELD_BYTES_MAX: usize = 64 << 20;
 
 /// The settings and open batches of one operator. A limit of 0 is no limit.
@@ -32,7 +36,8 @@ pub struct Recombine<T> {
     held_bytes: usize,
 }
 
-/// The tokens of all parts of a record. Several files can have the same source identifier, so each of them counts as held.
+/// The caller's tokens for all records that were joined into one. All of them are kept, because records from
+/// several files can have the same source identifier, and each of these files then has a record held back.
 #[derive(Clone)]
 pub struct Tokens<T> {
     pub first: T,
@@ -95,6 +100,8 @@ impl<T> Recombine<T> {
                 || !self.batches.contains_key(string(&self.source, record).unwrap_or_default()))
     }
 
+    /// Adds `record` to the batch of its source, and appends any finished batches to `out`. `matches` says
+    /// whether the record meets the operator's condition.
     pub fn add(
         &mut self,
         record: LogRecord,
@@ -155,7 +162,8 @@ impl<T> Recombine<T> {
             || (!batch.has_match && has_records(self.unmatched_max))
     }
 
-    /// Passes on the batches with a token that `which` selects, and those that have waited long enough at `idle_at_ns`.
+    /// Emits the batches that have a token for which `which` is true. If `idle_at_ns` is given, also emits
+    /// those that have waited long enough by that time.
     pub fn flush(
         &mut self,
         which: &dyn Fn(&T) -> bool,
@@ -182,7 +190,8 @@ impl<T> Batch<T> {
     }
 
     fn finish(mut self, field: &Field) -> (LogRecord, Tokens<T>) {
-        // Only a field that names all attributes rejects a string, and `Field::parse` returns none of those.
+        // Setting a string fails only for a field that stands for all attributes, and `Field::parse` never
+        // returns such a field.
         let _ = field.set(&mut self.record, text(self.joined));
         (self.record, self.tokens)
     }

@@ -1,7 +1,9 @@
-//! Requests of OTLP as records that can be changed.
+//! OTLP requests as mutable records.
 //!
-//! Logs, metrics and traces have the same outer messages: resources, scopes, and items. A record is decoded when it is looked at, and
-//! encoded again only when it was changed. So a rule about resources does not touch their thousands of spans.
+//! Logs, metrics and traces have the same outer messages: resources, scopes and items. `Telemetry::decode`
+//! validates the whole request, but each `Record` keeps its raw bytes, and is decoded only when it is first
+//! accessed. That is why even its getters take `&mut self`. A record is encoded again only if it was changed,
+//! so a rule about resources does not touch their thousands of spans.
 
 mod check;
 mod kind;
@@ -82,8 +84,9 @@ pub enum FieldContent<'a> {
 #[derive(Clone, Debug)]
 pub struct Record<'a> {
     kind: &'static Kind,
-    /// The message as it came.
+    /// The encoded message as it was received.
     raw: &'a [u8],
+    /// Whether `raw` has been decoded into `fields` and `attributes`.
     is_open: bool,
     is_changed: bool,
     /// All fields but the attributes and `inner`.
@@ -228,6 +231,7 @@ impl<'a> Record<'a> {
         self.raw.len()
     }
 
+    /// Decodes the fields and attributes, unless that has already been done.
     fn open(&mut self) {
         if std::mem::replace(&mut self.is_open, true) {
             return;
@@ -237,7 +241,7 @@ impl<'a> Record<'a> {
         self.fields.reserve(8);
         self.attributes.reserve((self.raw.len() / 24).min(16));
         let mut fields = FieldReader::new(self.raw, self.kind.name);
-        // The message was checked.
+        // Errors cannot occur here, because the request was validated when it was decoded.
         while let Ok(Some((number, value))) = fields.next_field() {
             match value {
                 FieldValue::Bytes(pair) if number == self.kind.attributes => {
@@ -249,7 +253,8 @@ impl<'a> Record<'a> {
         }
     }
 
-    /// The field `number`. The last one counts, as in all decoders.
+    /// Returns the field `number`. If it occurs several times, the last one counts, as in all protobuf
+    /// decoders.
     pub fn field(&mut self, number: u32) -> Option<&FieldContent<'a>> {
         self.open();
         self.fields.iter().rev().find(|(other, _)| *other == number).map(|(_, value)| value)
@@ -269,7 +274,7 @@ impl<'a> Record<'a> {
         self.fields.extend(value.map(|value| (number, value)));
     }
 
-    /// Adds a field beside others of the same number.
+    /// Appends a value to the repeated field `number`.
     pub fn add_field(&mut self, number: u32, value: FieldContent<'a>) {
         self.open();
         self.is_changed = true;
@@ -313,7 +318,8 @@ impl<'a> Record<'a> {
         self.inner.as_mut().map(|inner| std::mem::take(&mut inner.records)).unwrap_or_default()
     }
 
-    /// Gives back what [`Record::take_inner`] has taken. `has_changed` says whether records were added or removed.
+    /// Puts back the records from `Record::take_inner`. `has_changed` says whether records were added or
+    /// removed.
     pub fn put_inner(&mut self, records: Vec<Record<'a>>, has_changed: bool) {
         self.is_changed |= has_changed;
         if let Some(inner) = &mut self.inner {
@@ -356,6 +362,8 @@ impl<'a> Record<'a> {
         }
     }
 
+    /// Moves the nested records out of `fields` into `inner`, without decoding them yet. A span holds its
+    /// events directly, whereas a metric wraps its points in a message such as `Sum`.
     fn open_inner(&mut self) {
         self.open();
         if self.inner.is_some() {
@@ -386,6 +394,7 @@ impl<'a> Record<'a> {
         self.inner = Some(Box::new(inner));
     }
 
+    /// Whether `raw` cannot be reused, because this record or a nested one was changed or newly created.
     fn must_be_encoded(&self) -> bool {
         let inner = self.inner.iter().flat_map(|inner| &inner.records);
         self.is_changed
@@ -448,9 +457,12 @@ fn put_field(out: &mut Vec<u8>, (number, value): &Field<'_>) {
     }
 }
 
-/// An attribute in its most usual form: a short key, and then a short text.
+/// Fast path for decoding the most common attribute: a short key with a short string value, whose lengths
+/// each fit into one byte. Returns `None` for any other form.
 #[inline]
 fn short_text_pair(bytes: &[u8]) -> Option<KeyValue<'_>> {
+    // The tags are `0x0a` for field 1 (the key, and the string in the value) and `0x12` for field 2 (the
+    // value).
     let [0x0a, key_length @ ..0x80, rest @ ..] = bytes else { return None };
     let (key, rest) = rest.split_at_checked(usize::from(*key_length))?;
     let [0x12, value_length @ ..0x80, 0x0a, text_length, text @ ..] = rest else { return None };

@@ -15,7 +15,8 @@ pub enum Quotes {
     Ignored,
 }
 
-/// Splits a row of CSV. A field in quotes can contain the delimiter, and two quotes for one.
+/// Splits a CSV row into its fields. A quoted field can contain the delimiter, and a doubled quote in it
+/// stands for one quote.
 ///
 /// # Errors
 /// A misplaced quote with [`Quotes::Strict`].
@@ -72,7 +73,8 @@ pub fn key_value_pairs(text: &str, delimiter: &str, pair_delimiter: &str) -> Res
     Ok(map.build())
 }
 
-/// Appends the text before the first `end` that is not in quotes, and returns the text after it.
+/// Appends the text before the first unquoted `end` to `out`, with its quotes removed. Returns the text after
+/// `end`.
 fn read_unquoted<'t>(text: &'t str, end: &str, out: &mut String) -> Result<&'t str> {
     let (mut quote, mut is_escaped) = (None, false);
     for (at, letter) in text.char_indices() {

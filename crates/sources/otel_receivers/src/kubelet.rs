@@ -96,7 +96,8 @@ impl KubeletReceiver {
         Ok(resources)
     }
 
-    /// Asks the API server for what `metadata` lacks.
+    /// Fetches what `metadata` lacks from the API server: the node's capacity, and the persistent volumes
+    /// that the pods' claims are bound to.
     async fn update(&self, metadata: &mut Metadata, api: &KubernetesApi, pods: &Value) -> Result<()> {
         if metadata.capacity.is_null() && self.catalog.wants(".node.utilization") {
             metadata.capacity =
@@ -134,6 +135,8 @@ impl KubeletReceiver {
     }
 }
 
+/// Returns the settings for connecting directly to the kubelet, or `None` with `auth_type: kubeConfig`, which
+/// goes through the API server.
 fn direct_access(keys: &Keys, endpoint: &str) -> Option<KubernetesDiscoveryConfig> {
     ApiAccess::read_options(keys);
     let auth = choice(keys, "auth_type", &["tls", "serviceAccount", "kubeConfig", "none"]);

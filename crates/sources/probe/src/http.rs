@@ -1,4 +1,7 @@
-//! Probes by HTTP: the request and its redirections.
+//! HTTP probes: sends the request and follows its redirects.
+//!
+//! `HttpProbe::run` sends each `Hop` over a new connection, and times its phases. The last response is
+//! checked against the module's conditions.
 
 mod answer;
 mod connection;
@@ -46,7 +49,8 @@ pub struct HttpProbe {
 /// One request in a chain of redirects.
 struct Hop {
     url: Url,
-    /// Path and query as the user has written them. `url` resolves dots in the path, and escapes quotes.
+    /// Path and query exactly as the user wrote them. `url` is not used for this, because it resolves dots in
+    /// the path and escapes quotes.
     written_path: Option<String>,
     /// The URL that has redirected here.
     referer: Option<HeaderValue>,
@@ -60,7 +64,7 @@ struct Hop {
     cookies: CookieJar,
 }
 
-/// The beginning of an answer.
+/// A response whose body has not been read yet, with its TLS session and its connection.
 struct Reply {
     response: Response<Incoming>,
     session: Option<Session>,
@@ -176,6 +180,8 @@ impl HttpProbe {
             (stream, session) = (encrypted.0, Some(encrypted.1));
         }
         let has_http2 = session.as_ref().is_some_and(|session| session.has_http2);
+        // Only an HTTP proxy that receives the request unencrypted needs the absolute URL and the proxy
+        // credentials here.
         let proxy = proxy.filter(|proxy| session.is_none() && !is_socks(proxy));
         let path = hop.written_path.clone().unwrap_or_else(|| path_and_query(&hop.url));
         let origin = if has_http2 || proxy.is_some() {
@@ -208,7 +214,8 @@ impl HttpProbe {
                 headers.remove(name);
             }
         }
-        // Some servers answer 411 otherwise (RFC 9110, 8.6).
+        // Send `Content-Length` even for an empty POST, PUT or PATCH, because some servers answer 411
+        // otherwise (RFC 9110, 8.6).
         headers.remove(header::CONTENT_LENGTH);
         if !hop.body.is_empty() || [Method::POST, Method::PUT, Method::PATCH].contains(&hop.method) {
             headers.insert(header::CONTENT_LENGTH, hop.body.len().into());
@@ -244,7 +251,8 @@ fn path_and_query(url: &Url) -> String {
 /// The URL to which an answer redirects.
 fn location(url: &Url, response: &Response<Incoming>) -> Option<Url> {
     let bytes = response.headers().get(header::LOCATION).filter(|value| !value.is_empty())?.as_bytes();
-    // The server gets back the bytes that it has sent, in whatever encoding.
+    // Percent-encode non-ASCII bytes, so that the server gets back the bytes that it sent, whatever their
+    // encoding.
     let location = percent_encode(bytes, &AsciiSet::EMPTY).to_string();
     let is_redirection = [301, 302, 303, 307, 308].contains(&response.status().as_u16());
     url.join(&location).ok().filter(|next| is_redirection && ["http", "https"].contains(&next.scheme()))
@@ -263,6 +271,7 @@ impl Hop {
         } else if loses_tls {
             self.is_at_target = false;
         }
+        // After 301, 302 and 303, the next request is a GET without a body, unless it is a HEAD.
         if response.status().as_u16() <= 303 && self.method != Method::HEAD {
             (self.method, self.body) = (Method::GET, Bytes::new());
         }

@@ -75,7 +75,7 @@ pub struct Adaptation {
 struct LastSample {
     /// Hash of the value.
     value: u64,
-    /// Hash of the histogram or summary, or of the series alone.
+    /// Hash that all series of one histogram or summary share. Any other series is a family of its own.
     family: u64,
     keeps_all: bool,
     ignores_changes: bool,
@@ -83,7 +83,7 @@ struct LastSample {
     left_out: Option<(i64, f64)>,
 }
 
-/// How much of a target has changed since the scrape before.
+/// How many of a target's series have changed since the previous scrape: none, up to half, or more than half.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 enum Activity {
     Nothing,
@@ -109,8 +109,8 @@ impl Adaptation {
         self.interval.unwrap_or(usual)
     }
 
-    /// Adds what must be written of the successful scrape `scraped` to `out`, and chooses the time until the next one. Returns the
-    /// number of added rows.
+    /// Adds the samples of the successful scrape `scraped` that must be stored to `out`, and chooses the time
+    /// until the next scrape. Returns the number of added rows.
     pub fn thin(
         &mut self,
         settings: &AdaptiveSettings,
@@ -121,7 +121,8 @@ impl Adaptation {
         let (written, activity) = self.compare(settings, scraped, moment.ts_ms);
         self.change_pace(&settings.config, activity, moment.usual);
         let next_ns = moment.scheduled_ns + self.interval(moment.usual).0;
-        // The clock may have been set back.
+        // Write all samples now if waiting for the next scrape would leave a gap longer than `max_interval`,
+        // or if the clock was set back.
         let is_complete = !(0..=settings.config.max_interval.0).contains(&(next_ns - self.complete_ns));
         if is_complete {
             self.complete_ns = moment.scheduled_ns;
@@ -135,6 +136,7 @@ impl Adaptation {
                 last.left_out = plain_value(stream.rows(), moment.ts_ms).map(|value| (moment.ts_ms, value));
                 continue;
             }
+            // The family has changed, so write the last omitted sample before the new one.
             if let Some((ts_ms, value)) = left_out.filter(|_| has_news) {
                 let body = model::sample::float_body(value);
                 out.add_row(RowRef { ts_ns: ts_ms * MS_NS, body: &body, metadata: LabelsRef::EMPTY });
@@ -183,6 +185,9 @@ impl Adaptation {
         (written, activity)
     }
 
+    /// Chooses the next interval. After every `STEADY_SCRAPES` scrapes in a row without changes it doubles,
+    /// up to `max_interval`. After as many in which most series changed it halves, down to `min_interval`. A
+    /// change of activity resets it to `usual`.
     fn change_pace(&mut self, config: &AdaptiveScrapeConfig, activity: Activity, usual: Period) {
         let count = if self.streak.0 == activity { self.streak.1 + 1 } else { 1 };
         self.streak = (activity, count % STEADY_SCRAPES);

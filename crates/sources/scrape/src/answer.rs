@@ -31,7 +31,7 @@ const EXEMPLAR_CHARS_MAX: usize = 128;
 pub struct ScrapeCounts {
     /// Samples in the answer.
     pub scraped: u64,
-    /// Samples that relabelling has left.
+    /// Samples that remain after relabelling.
     pub kept: u64,
     /// Series that the previous scrapes did not have.
     pub added: u64,
@@ -39,7 +39,7 @@ pub struct ScrapeCounts {
     pub dropped: u64,
 }
 
-/// Samples of a scrape before the report about it is added.
+/// The samples of a scrape, before the report series such as `up` are added.
 pub struct DecodedAnswer {
     /// Batch to which the report is added.
     pub batch: BatchBuilder,
@@ -125,7 +125,7 @@ pub fn markers_of_last_scrape(cache: &SeriesCache, time: &ScrapeTime) -> BatchBu
     batch
 }
 
-/// Adds a sample of a series about the scrape.
+/// Adds one sample to a series that reports on the scrape, such as `up`.
 pub fn add_report(batch: &mut BatchBuilder, labels: &Labels, ts_ms: i64, value: f64) {
     batch.add_row(RowRef {
         ts_ns: ts_ms.saturating_mul(MS_NS),
@@ -145,12 +145,16 @@ struct AnswerWriter<'a> {
     endpoint: &'a Endpoint,
     cache: &'a mut SeriesCache,
     time: &'a ScrapeTime,
+    /// Identifies this scrape in the cache. A series that already has this number occurs twice in the
+    /// response.
     round: u64,
     batch: BatchBuilder,
     counts: ScrapeCounts,
-    /// The first limit that was exceeded. The rest is counted, but not stored.
+    /// The error for the first limit that was exceeded. Decoding continues so that all samples are counted,
+    /// but none is stored.
     limit_error: Option<String>,
     exceeds_label_limits: bool,
+    /// Reused buffer for the encoded value of one sample.
     body: Vec<u8>,
 }
 
@@ -246,7 +250,8 @@ fn final_labels(
     Ok(Some(labels))
 }
 
-/// Adds the labels of the target. Labels that the series has, too, are kept if `honors_labels`, and renamed otherwise.
+/// Adds the target's labels to a series. If both have a label, the series' value wins if `honors_labels`.
+/// Otherwise the target's value wins, and the series' label gets the prefix `exported_`.
 ///
 /// `empty_names` are the labels that the series exposes with an empty value. They are honoured by staying absent: the Pushgateway
 /// and `/federate` expose `instance=""` so that their own address is not added.
@@ -343,7 +348,8 @@ fn reduce(histogram: &mut Histogram, limits: &Limits) -> base::Result<()> {
     Ok(())
 }
 
-/// Adds an exemplar, unless the series has shown the same one before.
+/// Adds an exemplar, unless it has no labels, its labels are too long, or it equals the series' previous
+/// exemplar (`last_hash`).
 fn add_exemplar(batch: &mut BatchBuilder, exemplar: &SampleExemplar<'_>, ts_ms: i64, last_hash: &mut u64) {
     let chars = |text: &str| text.chars().count();
     let length: usize = exemplar.labels.iter().map(|(name, value)| chars(name) + chars(value)).sum();

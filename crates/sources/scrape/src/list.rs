@@ -1,4 +1,5 @@
-//! Lists of targets: made from jobs, merged over agents, bounded, and written as Prometheus' API has them.
+//! Builds lists of scrape targets from jobs, merges the lists of several agents, limits their size, and
+//! formats targets for the Prometheus API.
 
 use crate::status::{Health, JobStatus};
 use config::masked;
@@ -12,14 +13,14 @@ use wire::targets::{ListedTarget, ScrapePool, TargetList};
 /// Marks an object that a selector excludes. The prefix is a documented part of the API of targets: agents of every version send it, and
 /// the server and the UI read it, so it must not be reworded.
 pub(crate) const NOT_SELECTED: &str = "not selected: ";
-/// Longest error or reason.
+/// Maximum length of an error or a reason.
 const TEXT_BYTES_MAX: usize = 1000;
-/// Warnings of a merged list.
+/// Maximum number of warnings in a merged list.
 const WARNINGS_MAX: usize = 20;
 /// Time of a scrape that has not taken place: Go's zero time.
 const NEVER: &str = "0001-01-01T00:00:00Z";
 
-/// An error as lists show it: without the secrets of URLs, and bounded.
+/// Prepares an error for a list: masks the secrets in URLs and truncates the text.
 pub fn shown(text: &str) -> String {
     let mut text = masked::text(text);
     if text.len() > TEXT_BYTES_MAX {
@@ -145,7 +146,11 @@ fn add(sum: &mut ScrapePool, pool: &ScrapePool) {
     }
 }
 
-/// Cuts `list` to `targets_max` targets and `bytes_max` bytes of JSON, healthy targets first. Returns the number of removed entries.
+/// Cuts `list` to `targets_max` targets and about `bytes_max` bytes of JSON. Returns the number of removed
+/// entries.
+///
+/// Rejected objects may use a quarter of the bytes, and together with the pools half. Targets get the rest,
+/// and those that are down are kept in preference to the others.
 pub fn truncate(list: &mut TargetList, targets_max: usize, bytes_max: usize) -> usize {
     let entries = |list: &TargetList| list.targets.len() + list.pools.len() + list.rejected.len();
     let (before, mut used) = (entries(list), 0);

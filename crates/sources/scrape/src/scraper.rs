@@ -1,4 +1,4 @@
-//! All jobs of a process.
+//! Starts, updates and stops all scrape jobs of a process.
 
 mod cluster;
 
@@ -104,8 +104,8 @@ impl Scraper {
         }
     }
 
-    /// Scrapes exactly these jobs from now on. Unchanged jobs go on as they are, and targets that stay go on without a gap. Needs
-    /// a tokio runtime.
+    /// Replaces the set of jobs. Unchanged jobs keep running, and targets that remain are scraped without a
+    /// gap. Needs a tokio runtime.
     ///
     /// # Errors
     /// The errors of [`Scraper::check`]. The jobs are unchanged then.
@@ -172,7 +172,7 @@ impl Scraper {
         self.0.jobs.lock().keys().cloned().collect()
     }
 
-    /// Waits for running scrapes and ends.
+    /// Stops all jobs and waits for the running scrapes to finish.
     pub fn shutdown(&self) -> BoxFuture<'_, ()> {
         Box::pin(async move {
             self.set_rejected(Vec::new());

@@ -1,4 +1,11 @@
-//! One target: its task scrapes it at regular times.
+//! The task that scrapes one target at regular times.
+//!
+//! `run` sleeps until `next_time` and calls `scrape`, which fetches the response (`request_or_hand_on`),
+//! turns it into samples (`to_batch`) and gives them to the receiver (`pass_on`).
+//!
+//! In a cluster, several nodes may run a task for the same target, but only its owner scrapes it. If the
+//! owner cannot reach the target, other nodes try as *witnesses* (`witness`). If one succeeds, it stores that
+//! scrape and the owner hands the target on.
 
 use crate::adaptive::{Adaptation, ScrapeMoment};
 use crate::answer::{self, DecodedAnswer, ScrapeTime};
@@ -42,9 +49,10 @@ const WARNING_PAUSE: Duration = Duration::from_secs(600);
 enum Command {
     /// Scrape with these settings.
     Run(Arc<TargetSettings>),
-    /// Mark the end of all series and stop.
+    /// Write staleness markers for all series and stop.
     End,
-    /// Stop at once: the process ends.
+    /// Stop without staleness markers, because the process shuts down or another process takes over the
+    /// target.
     Stop,
 }
 
@@ -135,7 +143,7 @@ impl Target {
         Some(settings.endpoint.clone())
     }
 
-    /// Whether this process scrapes it, and no other node of its cluster.
+    /// Whether this process owns the target, rather than another node of its cluster.
     pub fn is_own(&self) -> bool {
         self.endpoint().is_some_and(|endpoint| self.state.owns(&endpoint))
     }
@@ -165,6 +173,8 @@ impl Target {
 
 /// Scrapes until a command ends it.
 async fn run(shared: Arc<ScrapeContext>, state: Arc<TargetState>, mut commands: watch::Receiver<Command>) {
+    // The settings of the last scrape that this process made. `None` if there was none, or another node has
+    // taken over.
     let mut last: Option<Arc<TargetSettings>> = None;
     let (mut last_ns, mut claim) = (0, None);
     loop {
@@ -177,6 +187,7 @@ async fn run(shared: Arc<ScrapeContext>, state: Arc<TargetState>, mut commands: 
             }
             Command::Stop => return,
         };
+        // In a cluster, claim the target at the start and whenever the claim no longer fits the settings.
         if let Some(share) = state
             .share
             .as_ref()
@@ -191,8 +202,8 @@ async fn run(shared: Arc<ScrapeContext>, state: Arc<TargetState>, mut commands: 
         }
         let interval = state.adaptation.lock().interval(settings.endpoint.interval);
         let now_ns = shared.clock.now_ns();
-        // The last scrape may have taken longer than the interval, or the clock may show a time just before it. No scrape is
-        // skipped or repeated for that.
+        // Schedule from the last scrape if it is recent, so that no scrape is skipped because the last one
+        // took longer than the interval, or repeated because the clock shows a time just before it.
         let usual_ns = settings.endpoint.interval.0;
         let follows_last = (-usual_ns..usual_ns.saturating_mul(2)).contains(&(now_ns - last_ns));
         let after_ns = if follows_last { last_ns } else { now_ns };
@@ -231,6 +242,8 @@ async fn is_own_turn(shared: &Arc<ScrapeContext>, state: &TargetState, settings:
 pub async fn witness(shared: &Arc<ScrapeContext>, share: &Arc<Share>, id: TargetId) -> bool {
     let Some(settings) = share.settings(id) else { return false };
     let (start, now_ns, interval) = (Instant::now(), shared.clock.now_ns(), settings.endpoint.interval);
+    // Find the most recent scheduled time, which is that of the owner's scrape. It may lie slightly ahead of
+    // this node's clock.
     let after_ns = now_ns + SKEW_NS_MAX.min(interval.0 / 10) - interval.0;
     let scheduled_ns = next_time(after_ns, interval, &settings.endpoint, shared.seed);
     let answer = request(shared, &settings).await;
@@ -277,7 +290,8 @@ async fn request_or_hand_on(
     let Some(share) = &state.share else { return request(shared, settings).await };
     let (own, others) = (request(shared, settings), share.is_reached_by_others(&settings.endpoint));
     let was_unreachable = state.last.lock().is_unreachable;
-    // Two timeouts in a row can take longer than the interval.
+    // If the target was unreachable last time, ask the witnesses in parallel: two timeouts in a row can take
+    // longer than the interval.
     let (answer, is_reached_by_others) = if was_unreachable {
         let (answer, is_reached) = tokio::join!(own, others);
         (answer?, is_reached)
@@ -331,7 +345,8 @@ async fn scrape(
     pass_on(shared, state, settings, batch).await;
 }
 
-/// The samples of the scrape that has ended with `answer`, including `up`.
+/// Converts the result of a request into the samples of the scrape, including `up`, and updates the target's
+/// status and metrics. Returns `None` only if the decoding job could not run.
 async fn to_batch(
     shared: &ScrapeContext,
     state: &Arc<TargetState>,
@@ -340,6 +355,7 @@ async fn to_batch(
     answer: Result<Answer, FetchError>,
 ) -> Option<Batch> {
     let (ScrapeTime { ts_ms, now_ns, .. }, is_unreachable) = (time.clone(), is_unreachable(&answer));
+    // -1 means that the body exceeded the size limit.
     let body_bytes = match &answer {
         Ok(answer) => answer.body.len() as i64,
         Err(error) => -i64::from(error.is_too_large),
@@ -424,7 +440,8 @@ fn log_result(state: &TargetState, settings: &TargetSettings, error: Option<&str
     failure_log::write(&settings.job.failure_log, now_ns, job, &url(), &error);
 }
 
-/// The part of `batch` that is written if the job is adaptive. After a failure, the target begins again at its usual pace.
+/// Returns the part of `batch` to store: all of it, unless the job is adaptive. A failed scrape resets the
+/// target to its usual interval.
 fn adapt(
     shared: &ScrapeContext,
     state: &TargetState,
@@ -469,6 +486,8 @@ async fn decode(
     if is_large { shared.pool.run(job).await } else { Ok(job()) }
 }
 
+/// Gives `batch` to the receiver. In a cluster, the result also tells whether this node is capable of serving
+/// the target.
 async fn pass_on(shared: &ScrapeContext, state: &TargetState, settings: &TargetSettings, batch: Batch) {
     let descriptions = || state.cache.lock().descriptions();
     let rows = batch.row_count();
@@ -484,7 +503,7 @@ async fn pass_on(shared: &ScrapeContext, state: &TargetState, settings: &TargetS
     }
 }
 
-/// Ends all series for a target that is gone.
+/// Writes staleness markers for all series of a removed target, unless another node has taken it over.
 async fn end(shared: &ScrapeContext, state: &TargetState, settings: Option<&TargetSettings>) {
     let Some(settings) = settings else { return };
     if let Some(share) = &state.share

@@ -38,6 +38,8 @@ impl Drop {
         Ok(Self { config: config.clone(), sources, regex, clock, metrics })
     }
 
+    /// Whether `entry` meets every configured condition, and so is dropped. `value` and `expression` apply to
+    /// the joined source values, or to the line if there are no sources.
     fn is_chosen(&self, entry: &Entry) -> bool {
         let config = &self.config;
         if config.longer_than.is_some_and(|size| entry.line.len() as u64 <= size.0) {

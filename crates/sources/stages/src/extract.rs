@@ -1,4 +1,4 @@
-//! `logfmt`, `regex` and `pattern`: extract values of texts.
+//! The stages `logfmt`, `regex` and `pattern`, which extract values from text.
 
 use super::Stage;
 use crate::entry::{Entry, Value};
@@ -12,15 +12,16 @@ pub fn text_of<'e>(entry: &'e Entry, source: &str) -> Option<std::borrow::Cow<'e
     if source.is_empty() { Some(entry.line.as_str().into()) } else { entry.extracted.text(source) }
 }
 
-/// The regular expression of a key that may be empty.
+/// Compiles the regular expression of an optional setting. Returns `None` if `text` is empty.
 pub fn optional_regex(text: &str) -> Result<Option<GoRegex>> {
     (!text.is_empty()).then(|| GoRegex::new(text)).transpose()
 }
 
 /// The stage `logfmt`.
 pub struct Logfmt {
-    /// Names of extracted values by fields.
+    /// Pairs of a logfmt key and the name under which its value is extracted.
     fields: Vec<(String, Arc<str>)>,
+    /// Keys that match this regex are also extracted, under their own names.
     further: Option<GoRegex>,
     source: String,
 }
@@ -123,12 +124,18 @@ impl Regex {
         Ok(Self { regex, groups, source: config.source.clone(), sets_labels: config.labels_from_groups })
     }
 
-    /// The stage `pattern`. A capture ends at the first occurrence of the literal text that follows it, or at the end of the line.
+    /// The stage `pattern`. A capture ends at the first occurrence of the literal text that follows it, or at
+    /// the end of the line.
+    ///
+    /// The pattern is translated to a regex in which everything after each capture is optional, so that a
+    /// line which ends early still matches. `<a>:<b>` becomes `(?s)^(?P<a>.*?)(?:\x{3a}(?P<b>.*?)$|$)`.
     pub fn of_pattern(config: PatternStageConfig) -> Result<Self> {
         let names = GoRegex::new("<([A-Za-z_][A-Za-z0-9_]*)>")?;
         let literal = |text: &str| {
             text.chars().map(|letter| format!("\\x{{{:x}}}", u32::from(letter))).collect::<String>()
         };
+        // `ends` collects the closing `|$)` of each optional group, and `copied` is the length of the pattern
+        // translated so far.
         let (mut expression, mut ends, mut copied) = ("(?s)^".to_owned(), String::new(), 0);
         for found in names.compiled().find_iter(config.pattern.as_bytes()) {
             let (before, name) =

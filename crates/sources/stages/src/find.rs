@@ -1,4 +1,10 @@
-//! `find_times`: joins the lines of one log call, and gives entries the times in their text.
+//! `find_times`: joins the lines of one log call, such as a stack trace, and takes the timestamps of entries
+//! from their text.
+//!
+//! `apply` appends a line to the last held entry of the same source and output stream if it continues that
+//! entry. Otherwise the line begins a new entry, and the held entries are released. They stay held if the
+//! line only interrupts an entry on a container's other output stream (stdout or stderr). `flush` releases
+//! the entries that have waited long enough for another line.
 
 mod times;
 
@@ -38,7 +44,8 @@ pub enum LineKind {
 pub struct FindTimes {
     clock: Clock,
     kind: LineKind,
-    /// The times of sources with plain lines, from their first call of `learn` until their end.
+    /// The timestamp parser of each source with plain lines, from the first call of `learn` until the source
+    /// ends.
     times: HashMap<SourceId, SourceTimes>,
     /// The held entries of each source, in the order of their first lines. The last entry of each output stream may still continue. They
     /// are released together, because after a restart the source is re-read from the first held line, and must not include a line that was
@@ -83,7 +90,8 @@ impl HeldEntry {
             && self.part.expects_more(self.entry.line.as_bytes())
     }
 
-    /// The clock time at which the entry ends. A crash report gets longer, because a dying process pauses it to write a dump.
+    /// The clock time at which the entry ends unless another line arrives. The wait is longer for a crash
+    /// report, because a dying process pauses the report to write a dump.
     fn end_ns(&self) -> i64 {
         self.changed_ns.saturating_add(if matches!(self.part, Part::Report { .. }) {
             GAP_NS
@@ -162,6 +170,7 @@ impl Stage for FindTimes {
                 changed_ns: now_ns,
             });
         }
+        // `apply` can return only one entry. If several were released, the next flush returns them in order.
         if self.released.len() == 1 { self.released.pop() } else { None }
     }
 

@@ -9,7 +9,8 @@ use config::alerting::RelabelConfig;
 use model::go_regex::GoRegex;
 use relabel::Relabeling;
 
-/// Names of labels with the extracted values that they get.
+/// Pairs of a name to set and the name of the source value. An empty source in the configuration defaults to
+/// the name itself.
 struct Mapping(Vec<(String, String)>);
 
 impl Mapping {
@@ -93,7 +94,8 @@ pub struct Relabel {
     /// Whether a rule sets the tenant label explicitly. If not, the label is removed, because a sender could create it through a `labelmap`
     /// rule.
     sets_tenant: bool,
-    /// The last labels with the result, because most lines of a source have the same. `None` for labels that are dropped.
+    /// The previous input labels and their result, cached because most lines of a source have the same
+    /// labels. A result of `None` means that the line is dropped.
     last: Option<(model::Labels, Option<model::Labels>)>,
 }
 
@@ -162,6 +164,7 @@ impl Stage for Metadata {
 /// The stages `labeldrop` and `labelallow`.
 pub struct LabelFilter {
     names: Vec<String>,
+    /// `true` keeps only the listed labels (`labelallow`), and `false` removes them (`labeldrop`).
     keeps: bool,
 }
 

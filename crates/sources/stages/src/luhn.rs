@@ -11,6 +11,7 @@ use std::sync::Arc;
 /// The stage `luhn`.
 pub struct Luhn {
     config: LuhnStageConfig,
+    /// Text that matches `skip_regex` is never treated as part of a number.
     skipped: Option<GoRegex>,
 }
 
@@ -19,7 +20,7 @@ impl Luhn {
         Ok(Self { skipped: optional_regex(&config.skip_regex)?, config })
     }
 
-    /// `text` without card numbers; `None` if it has none.
+    /// Returns `text` with its card numbers replaced, or `None` if it has none.
     fn replace(&self, text: &str) -> Option<String> {
         let LuhnStageConfig { replacement, min_length, delimiters, .. } = &self.config;
         let (mut out, mut copied) = (String::new(), 0);
@@ -32,7 +33,8 @@ impl Luhn {
                 start = text.ceil_char_boundary(skipped.end);
                 continue;
             }
-            // Delimiters after the last digit are no part of the number.
+            // A number is a run of digits and delimiters. It ends at its last digit, and before the next
+            // skipped range.
             let is_part = |c: char| c.is_ascii_digit() || delimiters.contains(c);
             let end = skipped.iter().map(|range| range.start).find(|end| *end > start);
             let rest = &text[start..text.floor_char_boundary(end.unwrap_or(text.len()))];
@@ -50,7 +52,8 @@ impl Luhn {
     }
 }
 
-/// Whether the last of `digits` is the check digit of the others.
+/// Whether `digits` pass the Luhn check: counting from the right, every second digit is doubled (minus 9 if
+/// that exceeds 9), and the sum must be a multiple of 10.
 fn has_check_digit(digits: &[u32]) -> bool {
     let sum: u32 = digits
         .iter()

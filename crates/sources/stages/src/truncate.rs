@@ -33,7 +33,8 @@ impl Truncate {
     }
 }
 
-/// The new value of `name`; `None` if it stays.
+/// Returns `name` and the truncated `text`, or `None` if the text is short enough or the rule does not apply
+/// to `name`. The log line itself has an empty name.
 fn cut(rule: &TruncateRuleConfig, name: &str, text: &str) -> Option<(String, String)> {
     let is_meant =
         name.is_empty() || rule.sources.is_empty() || rule.sources.iter().any(|source| source == name);

@@ -27,7 +27,12 @@ impl Stage for EventLogMessage {
     }
 }
 
-/// The stage `windowsevent`. The message has a description, and then sections whose first line can name them.
+/// The stage `windowsevent`. A message consists of a description and further sections, separated by blank
+/// lines.
+///
+/// If a section begins with a heading, that prefixes its names: `Account Name: x` under `Subject:` is
+/// extracted as `Subject_AccountName`. A line without a colon is appended to the previous value after a
+/// comma.
 pub struct WindowsEvent(pub EventLogMessageStageConfig);
 
 impl Stage for WindowsEvent {
@@ -57,6 +62,8 @@ impl Stage for WindowsEvent {
     }
 }
 
+/// Stores one extracted value under a valid label name. If that name is taken, it gets the suffix
+/// `_extracted`, unless `overwrite_existing` is set.
 fn extract(entry: &mut Entry, config: &EventLogMessageStageConfig, name: &str, value: &str) {
     let mut label = label_name(name);
     if label.is_empty() || (label != name && config.drop_invalid_labels) {

@@ -1,4 +1,9 @@
-//! Adds up lines, within limits on series and memory.
+//! Aggregates StatsD lines into series, within limits on the number of series and on memory.
+//!
+//! `add` parses each line of a datagram. `add_line` maps its name to a `Target`, `write_key` encodes the
+//! labels that identify the series, and `add_value` updates or creates that series. `flush` returns the
+//! current values and removes expired series. Input that cannot be used is counted in the `Report`, by
+//! reason.
 
 use crate::line::{Line, MetricType, Tag, Value, escape};
 use crate::mapping::{SERIES_BYTES_MAX, Target};
@@ -19,7 +24,8 @@ pub struct Settings {
     pub mapper: Mapper,
     /// Labels of all series.
     pub labels: Labels,
-    /// Whether tags replace these labels. Otherwise they get the prefix `exported_`.
+    /// Whether a line's own labels override `labels`. Otherwise its conflicting labels get the prefix
+    /// `exported_`.
     pub honors_labels: bool,
     pub series_max: usize,
     pub bytes_max: usize,
@@ -30,7 +36,8 @@ pub struct Settings {
 pub struct Report {
     pub lines: u64,
     pub bytes: u64,
-    /// The number of drops, and the name of the first metric, if it is known. Values and tags may be secret, so they are not kept.
+    /// For each reason, the number of drops and the name of the first dropped metric, if known. Values and
+    /// tags may be secret, so they are not kept.
     pub drops: BTreeMap<DropReason, (u64, String)>,
     pub events: Vec<Event>,
     event_bytes: usize,
@@ -42,18 +49,20 @@ impl Report {
     }
 }
 
-/// The owner of a metric name, and the number of its series.
+/// Reserves a metric name for one shape and suffix, so that, for example, a counter `x_sum` cannot collide
+/// with the sum of a histogram `x`. `series` counts the series that hold the reservation.
 struct Claim {
     owner: (Shape, &'static str),
     series: usize,
 }
 
-/// Returns the metric names that `target` occupies, each with its type and ending.
+/// Returns the metric names that `target` occupies, each with its shape and suffix.
 fn names(target: &Target) -> impl Iterator<Item = (String, (Shape, &'static str))> {
     let shape = Shape::of(target);
     shape.suffixes().iter().map(move |suffix| ([&target.name, *suffix].concat(), (shape, *suffix)))
 }
 
+/// Estimates the memory of a series, including its key and its claims.
 fn entry_bytes(key: &[u8], series: &Series) -> usize {
     let claims = Shape::of(&series.target).suffixes().len() * (series.target.name.len() + ENTRY_BYTES);
     key.len() + series.bytes() + claims
@@ -64,6 +73,7 @@ pub struct Aggregator {
     /// Series by their encoded labels, which include the name.
     series: HashMap<Arc<[u8]>, Series>,
     claims: HashMap<String, Claim>,
+    /// Number of output series, which `series_max` limits. One entry of `series` can produce several.
     row_count: usize,
     bytes: usize,
     flushed_ms: i64,
@@ -103,6 +113,7 @@ impl Aggregator {
         }
     }
 
+    /// Adds one event, service check or metric line. Returns `None` if it is malformed.
     fn add_text(&mut self, text: &str, now_ns: i64) -> Option<()> {
         // Equal events in one datagram need different times.
         let event_ns = now_ns + self.report.events.len() as i64;
@@ -147,6 +158,8 @@ impl Aggregator {
         }
     }
 
+    /// Writes the encoded labels of the series to `self.key`. The line's tags are applied first, then the
+    /// labels of the mapping rule, then those of the settings.
     fn write_key(&mut self, target: &Target, tags: &[Tag<'_>]) -> Result<(), DropReason> {
         if target.options.drops {
             return Err(DropReason::Mapping);
@@ -202,6 +215,7 @@ impl Aggregator {
             MetricType::Gauge => value.weight = 1.0,
             _ => {}
         }
+        // With relative gauges, a signed value such as `+5` changes the gauge instead of setting it.
         let is_change = target.options.has_relative_gauges && value.text.starts_with(['+', '-']);
         let can_grow = self.bytes < self.settings.bytes_max;
         let series = match self.series.get_mut(self.key.as_slice()) {
@@ -267,6 +281,8 @@ impl Aggregator {
         ended
     }
 
+    /// Removes the series for which `ends` is true and returns their snapshots. With `takes_all`, it also
+    /// returns snapshots of the remaining series. Recounts the series and the memory in use.
     fn take_snapshots(
         &mut self,
         now_ns: i64,

@@ -40,7 +40,9 @@ impl<'a> Line<'a> {
         let (name, rest) = text.split_once(':')?;
         let (name, name_tags) = split_name(name);
         let mut line = Self { name, tags: tags(name_tags, '=').collect(), values: Vec::new() };
-        // StatsD allows `1|c:2|ms`. In DogStatsD, colons are part of tags and of extensions such as `|c:CONTAINER`.
+        // Plain StatsD can put several values on a line, as in `1|c:2|ms` or `1|c|@0.1:2|ms`, so a colon in
+        // the type or in the rate after it starts another value. Later colons belong to DogStatsD tags and
+        // extensions such as `|c:CONTAINER`.
         let mut parts = rest.split('|').skip(1);
         let has_several = parts.next()?.contains(':')
             || parts.next().is_some_and(|rate| rate.starts_with('@') && rate.contains(':'));
@@ -52,6 +54,7 @@ impl<'a> Line<'a> {
         (!line.name.is_empty()).then_some(line)
     }
 
+    /// Parses one `value|type|@rate|#tags` group. Except for sets, `value` can be a list such as `1:2:3`.
     fn add(&mut self, text: &'a str) -> Option<()> {
         let mut parts = text.split('|');
         let values = parts.next()?;
@@ -103,7 +106,8 @@ pub fn tags(list: &str, separator: char) -> impl Iterator<Item = Tag<'_>> {
     tags.map(move |tag| tag.split_once(separator).unwrap_or((tag, "")))
 }
 
-/// Makes a Prometheus name as statsd_exporter does: each other character becomes `_`, and so does a run of dashes.
+/// Converts a name to a Prometheus name as statsd_exporter does. Each invalid character becomes `_`, a run of
+/// dashes becomes a single `_`, and a leading digit gets the prefix `_`.
 pub fn escape(name: &str) -> Cow<'_, str> {
     let is_valid = |c: char| c.is_ascii_alphanumeric() || c == '_';
     let begins_with_digit = name.starts_with(|c: char| c.is_ascii_digit());

@@ -31,6 +31,7 @@ const METRIC_TYPES: &[(&str, MetricType)] = &[
 /// The result of the rules for one StatsD name and type.
 #[derive(Debug, PartialEq)]
 pub struct Target {
+    /// The StatsD name, before mapping.
     pub source: String,
     pub kind: MetricType,
     pub name: String,
@@ -57,7 +58,8 @@ struct Rule {
 }
 
 impl Rule {
-    /// Returns `None` only after a key was rejected.
+    /// Reads one item of `mappings`. Problems are recorded in `keys`. Returns `None` if the pattern is
+    /// invalid.
     fn read(keys: &Keys, defaults: &Options, is_regex: bool) -> Option<Self> {
         let mut options = defaults.overridden_by(keys);
         options.drops = choice(keys, "action", &[("map", false), ("drop", true)]).unwrap_or(false);
@@ -106,6 +108,7 @@ impl Rule {
     }
 }
 
+/// Compiles a rule's pattern. In a glob, `*` captures one dot-separated part: `a.*` becomes `^a\.([^.]*)$`.
 fn pattern(text: &str, is_regex: bool) -> Result<GoRegex> {
     let is_word = |part: &str| part.chars().all(|c| c.is_alphanumeric() || c == '_' || c == '-');
     if text.is_empty() {
@@ -143,7 +146,8 @@ impl Mapper {
         let is_regex = choice(&section, "match_type", MATCH_TYPES).unwrap_or(false);
         let mut rules: Vec<Rule> =
             keys.items("mappings").iter().filter_map(|keys| Rule::read(keys, &defaults, is_regex)).collect();
-        // All globs come before all regular expressions. Without ordering, the more specific glob comes first.
+        // All globs come before all regular expressions. With `glob_disable_ordering`, globs are sorted so
+        // that a literal part beats a `*` in the same position. Otherwise they keep the order of the file.
         let is_unordered = section.flag("glob_disable_ordering").unwrap_or(false);
         rules.sort_by_cached_key(|rule| {
             (rule.wildcards.is_none(), rule.wildcards.clone().filter(|_| is_unordered))

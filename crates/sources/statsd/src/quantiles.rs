@@ -1,4 +1,8 @@
-//! Quantiles over a sliding window, from logarithmic bins.
+//! Approximate quantiles over a sliding window.
+//!
+//! The window is divided into `age_buckets` parts of equal length, and old parts are dropped whole. Each part
+//! counts its values in logarithmic bins. `values` sorts the bins of all parts and finds each quantile by
+//! their cumulative weight.
 
 use crate::mapping::Options;
 
@@ -14,7 +18,7 @@ struct Bin {
     weight: f64,
 }
 
-/// The bins of each part of the window, with the number of that part.
+/// The parts of the window, oldest first: the number of each (see `part_at`) and its bins.
 #[derive(Debug, Default)]
 pub struct Quantiles(Vec<(i64, Vec<Bin>)>);
 
@@ -59,6 +63,7 @@ impl Quantiles {
         self.expire(part_at(now_ns, options), options);
         let mut bins: Vec<Bin> = self.0.iter().flat_map(|(_, bins)| bins).copied().collect();
         bins.sort_by(|a, b| a.value.total_cmp(&b.value));
+        // Turn the weights into running totals, which can be searched for each quantile.
         let mut total = 0.0;
         for bin in &mut bins {
             total += bin.weight;

@@ -16,10 +16,11 @@ pub const RECORD_NAME: &str = "__aggregated__";
 /// A half-open time range, in nanoseconds since the start of the day.
 pub type Stretch = (i64, i64);
 
-/// Disjoint, ascending stretches by the fingerprint of their series.
+/// The stretches that a sum includes, by series fingerprint. Those of one series are disjoint and ascending.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Coverage {
     series: BTreeMap<u64, Vec<Stretch>>,
+    /// Total number of stretches of all series.
     stretches: usize,
 }
 
@@ -47,6 +48,7 @@ impl Coverage {
         known.get(known.partition_point(|one| one.1 <= from_ns)).is_some_and(|one| one.0 < to_ns)
     }
 
+    /// Adds stretches of a series, and merges those that overlap or touch.
     pub fn add(&mut self, fingerprint: u64, stretches: impl IntoIterator<Item = Stretch>) {
         let known = self.series.entry(fingerprint).or_default();
         self.stretches -= known.len();
@@ -107,7 +109,7 @@ pub fn without_repeats(fingerprint: u64, rows: &RowColumns, day: Day, record: &R
     RowColumns::from_rows(rows.rows().filter(|row| !is_repeated(row.ts_ns)))
 }
 
-/// Whether a row is a sample, and no staleness marker or exemplar.
+/// Whether a row is a real sample rather than a staleness marker or an exemplar.
 pub(crate) fn has_value(row: &RowRef<'_>) -> bool {
     match Sample::decode(row.body) {
         Some(Sample::Float(value)) => !is_stale(value),
@@ -128,6 +130,8 @@ impl Record {
         self.coverage.overlaps(fingerprint, reach)
     }
 
+    /// Encodes the record as `1 TYPE INTERVAL_NS`, followed by one `FINGERPRINT:FROM_NS:TO_NS` per stretch.
+    /// Fingerprints are hexadecimal.
     pub fn encode(&self) -> String {
         let mut text = format!("1 {} {}", self.metric_type.name(), self.interval_ns);
         for (fingerprint, stretches) in &self.coverage.series {

@@ -41,6 +41,7 @@ pub fn downsample(
     let floats = samples.iter().filter(|point| point.kind == Kind::Float && !is_stale(point.value));
     changes.add(floats.map(|point| point.value));
     let float_type = changes.metric_type(name, evident);
+    // `keeps` and `segments` are indexed by row. A segment is stored with the row at its end.
     let mut segments = vec![None; rows.len()];
     let stretches =
         samples.chunk_by(|one, next| next.continues && is_same_period(one.ts_ns, next.ts_ns, DAY_NS));
@@ -50,8 +51,10 @@ pub fn downsample(
             Kind::Histogram(metric_type) => Some(metric_type),
         };
         keeps[stretch[0].row] = true;
-        // The row that describes this segment may be a removed duplicate, or the end of a longer segment that is replaced. A counter
-        // must not fall along a line, on which each sample would be a reset.
+        // Carry over the segment that ends at the first sample: the row that described it may be a removed
+        // duplicate, or the end of a longer segment that is being replaced. A segment that may hide a reset
+        // is kept only for a gauge, because a counter interpolated along a falling line would seem to reset
+        // at every sample.
         segments[stretch[0].row] = stretch[0]
             .segment
             .filter(|segment| !segment.may_hide_reset || metric_type == Some(MetricType::Gauge));
@@ -63,6 +66,7 @@ pub fn downsample(
             }
         }
     }
+    // Keep the exemplar with the highest value in each interval.
     let by_interval = exemplars.chunk_by(|one, next| is_same_period(one.0, next.0, resolution.interval_ns));
     for (.., row) in by_interval.filter_map(|interval| interval.iter().max_by(|a, b| a.1.total_cmp(&b.1))) {
         keeps[*row] = true;
@@ -95,7 +99,8 @@ fn segment(start: &Point, end: &Point, interval_ns: i64) -> Option<Segment> {
     Segment::new(start.ts_ns, end.ts_ns, count, interval_ns)
 }
 
-/// The rows that stay. A row without a new segment keeps its metadata, which may describe an earlier segment.
+/// Builds the kept rows. A row without a new segment keeps its metadata, which may describe an earlier
+/// segment.
 fn remaining(rows: &RowColumns, keeps: &[bool], segments: &[Option<Segment>]) -> RowColumns {
     let mut remaining = RowColumnsBuilder::default();
     for ((row, segment), _) in rows.rows().zip(segments).zip(keeps).filter(|(_, keeps)| **keeps) {

@@ -71,7 +71,7 @@ pub fn evident_type(
     is_counter.then_some(MetricType::Counter)
 }
 
-/// Changes between neighbouring samples.
+/// Statistics on the changes between neighbouring samples, from which a metric's type is inferred.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Changes {
     rises: u64,

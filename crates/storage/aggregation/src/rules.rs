@@ -79,6 +79,7 @@ impl Rule {
         })
     }
 
+    /// Whether the rule selects a series with these labels and would remove at least one of them.
     fn changes(&self, labels: &Labels) -> bool {
         self.without.iter().any(|name| labels.get(name).is_some())
             && self.matchers.iter().all(|matcher| matcher.matches_labels(labels.as_ref()))

@@ -9,7 +9,7 @@ use model::day_border::{MARKER_NS, START_NS};
 use model::sample::{ResetHint, Sample, is_stale};
 use model::segment::{Segment, locate};
 
-/// Time for which a sample stays the value of its series, as by default in PromQL.
+/// Time for which a sample remains the value of its series: the default lookback period of PromQL.
 pub const LOOKBACK_NS: i64 = 5 * MINUTE_NS;
 
 #[derive(Clone, Debug)]
@@ -34,7 +34,8 @@ pub struct Series {
     pub layout: Option<Layout>,
     /// Present if the series is a sum on this day.
     pub record: Option<Record>,
-    /// Interval to which the samples were reduced without segments, or 0.
+    /// Interval to which the samples were downsampled without segments, or 0. Samples at most two such
+    /// intervals apart are interpolated.
     sparse_ns: i64,
 }
 
@@ -54,6 +55,7 @@ impl Point {
 }
 
 impl Series {
+    /// Decodes the sorted `rows` of a series. Only exemplars and records within `day` are kept.
     pub fn decode(rows: &RowColumns, day: Day, sparse_ns: i64) -> Result<Self, Skip> {
         let mut series = Self { sparse_ns, ..Self::default() };
         for (at, row) in rows.rows().enumerate() {
@@ -114,7 +116,8 @@ impl Series {
         self.points.partition_point(|point| point.ts_ns <= ts_ns)
     }
 
-    /// Whether an earlier aggregation has cut the series at this midnight.
+    /// Whether an earlier aggregation has ended or restarted the series at this midnight, as shown by the
+    /// rows that it added just after it.
     pub fn is_cut(&self, midnight_ns: i64) -> bool {
         self.markers.binary_search(&(midnight_ns + MARKER_NS)).is_ok()
             || self.points.binary_search_by_key(&(midnight_ns + START_NS), |point| point.ts_ns).is_ok()
@@ -137,6 +140,8 @@ impl Series {
     pub fn gauge_at(&self, ts_ns: i64) -> Option<Value> {
         let at = self.count_until(ts_ns).checked_sub(1)?;
         let (point, (until_ns, next)) = (&self.points[at], self.reach(at));
+        // Between the ends of a segment, use the last removed sample at or before `ts_ns`, with its
+        // interpolated value.
         if let Some(end @ Point { segment: Some(segment), .. }) = self.points.get(at + 1) {
             let number = segment.count_until(ts_ns);
             let is_recent = ts_ns - segment.time_ns(number) < LOOKBACK_NS;
@@ -152,6 +157,8 @@ impl Series {
     pub fn counter_at(&self, midnight_ns: i64) -> Option<(Value, bool)> {
         let at = self.count_until(midnight_ns).checked_sub(1)?;
         let (before, after) = (&self.points[at], self.points.get(at + 1)?);
+        // An earlier aggregation has restarted the series here, and its first sample holds the value at
+        // midnight.
         if after.ts_ns == midnight_ns + START_NS {
             let is_reset = after.increase_since(before).is_none();
             return Some((if is_reset { before } else { after }.value.clone(), false));
@@ -160,6 +167,8 @@ impl Series {
             let next = self.points.get(at + 1)?;
             Some(next.segment.map_or(next.ts_ns - self.points[at].ts_ns, |segment| segment.spacing_ns()))
         };
+        // Interpolate only if the gap across midnight is at most 1.5 times the usual spacing, which is the
+        // shorter of the two neighbouring gaps, or `sparse_ns` if that is longer.
         let usual_ns = at.checked_sub(1).and_then(gap_ns).into_iter().chain(gap_ns(at + 1)).min();
         let is_regular = after.ts_ns - before.ts_ns <= usual_ns.unwrap_or(0).max(self.sparse_ns) / 2 * 3;
         Some(if is_regular && after.increase_since(before).is_some() {

@@ -1,4 +1,12 @@
-//! The sum of a group of series over one day.
+//! Computes the sum of a group of series over one day.
+//!
+//! The sum has one sample at each time of a grid, whose spacing is the rule's interval. `Sum::add` takes one
+//! member series at a time: `add_gauge` adds its value at each grid time, and `add_counter` spreads its
+//! increases over the intervals. Time ranges that the `Coverage` already contains are skipped, so that no
+//! sample counts twice. `add` returns the rows that end the member before the day and restart it afterwards.
+//!
+//! `Sum::finish` turns the increases into a running total and writes the samples, followed by a staleness
+//! marker that stores the `Record`.
 
 use crate::coverage::{Coverage, RECORD_NAME, Record, Stretch};
 use crate::metric_type::Changes;
@@ -83,19 +91,26 @@ impl Sum {
         }
     }
 
-    /// Adds a series. Series with fewer labels must be added first, because the records of earlier sums show which rows were
-    /// already counted. The series with the labels of the sum is a member, too.
+    /// Adds a series, and returns the rows to add to it when its day is removed. Series with fewer labels
+    /// must be added first, because the records of earlier sums show which rows were already counted. The
+    /// series with the labels of the sum is a member, too.
     ///
-    /// The reason why the whole group must stay unaggregated. [`Skip::Gap`] concerns only this series, and the sum remains valid.
+    /// An error means that the whole group must stay unaggregated, except for [`Skip::Gap`], which concerns
+    /// only this series and leaves the sum valid.
     pub fn add(&mut self, member: Member<'_>) -> Result<BorderRows, Skip> {
         let (range, fingerprint) = (self.day.range(), member.stream.fingerprint);
         let mut series = Series::decode(member.rows, self.day, member.sparse_ns)?;
+        // `is_target`: the series has exactly the labels of this sum. `is_sum`: it is the result of an
+        // earlier aggregation of this day.
         let (is_target, is_sum) = (member.stream.labels == self.target.labels, series.record.is_some());
+        // Under the sum's labels, only samples of earlier sums are allowed. Raw samples would collide with
+        // the new ones.
         let is_raw = |point: &Point| !is_on_grid(point.ts_ns) || !is_sum && range.contains(point.ts_ns);
         if is_target && series.points.iter().any(is_raw) {
             return Err(Skip::Collision);
         }
         if is_target {
+            // The marker just after the start of the day holds the record of the previous day's sum.
             let markers = member.rows.rows().filter(|row| row.ts_ns == self.day.start_ns() + MARKER_NS);
             for record in markers.filter_map(|row| Record::decode(row.metadata.get(RECORD_NAME)?)) {
                 self.earlier_members.extend(record.coverage.members().map(|(fingerprint, _)| fingerprint));
@@ -217,7 +232,8 @@ impl Sum {
         self.steps[step as usize].get_or_insert_with(|| value.zero()).add(value, factor);
     }
 
-    /// Spreads each increase evenly over the time between its two samples. Returns the times that were counted.
+    /// Spreads each increase evenly over the time between its two samples. After a reset, the new value is
+    /// the increase. Returns the time ranges that were counted.
     fn add_counter(&mut self, series: &Series, fingerprint: u64) -> Result<Vec<Stretch>, Skip> {
         if series.points.iter().any(|point| point.value.count < 0.0) {
             return Err(Skip::InvalidValue);
@@ -237,6 +253,7 @@ impl Sum {
             let increase = pair[1].increase_since(pair[0]).unwrap_or_else(|| pair[1].value.clone());
             for step in from_ns / interval_ns..=(to_ns - 1) / interval_ns {
                 let part_ns = to_ns.min((step + 1) * interval_ns) - from_ns.max(step * interval_ns);
+                // Give the start of the interval a sample too, so that queries can see the increase.
                 self.steps[step as usize].get_or_insert_with(|| increase.zero());
                 self.add_to_step(step + 1, &increase, part_ns as f64 / (to_ns - from_ns) as f64);
             }
@@ -269,7 +286,7 @@ impl Sum {
                 .any(|ts_ns| self.day.range().contains(ts_ns) && is_isolated(ts_ns) && is_missed(ts_ns))
     }
 
-    /// Adds the value at each time of the grid. Returns the times that were counted.
+    /// Adds the gauge's value at each time of the grid. Returns the time ranges that were counted.
     fn add_gauge(&mut self, series: &Series, fingerprint: u64) -> Vec<Stretch> {
         let (interval_ns, mut counted) = (self.target.interval_ns, Vec::new());
         for step in 0..self.steps.len() as i64 {
@@ -286,7 +303,7 @@ impl Sum {
 
     /// Returns the rows of the sum. A counter starts each day at zero, which queries treat as a reset.
     ///
-    /// The reason why the whole group must stay unaggregated.
+    /// An error means that the whole group must stay unaggregated.
     pub fn finish(self) -> Result<RowColumns, Skip> {
         let mut rows: Vec<Row> = self.exemplars.into_values().map(|(_, row)| row).collect();
         let Some((metric_type, layout)) = self.kind else { return Ok(encode(rows)) };
@@ -299,11 +316,14 @@ impl Sum {
         }
         let (interval_ns, buckets_max) = (self.target.interval_ns, BUCKETS_MAX / self.steps.len());
         let (mut total, mut last_ns) = (None::<Value>, None);
+        // Number of samples that each segment represents between two grid times.
         let count = (interval_ns / SPACING_NS - 1) as u32;
         for (step, value) in (0..).zip(self.steps) {
             let ts_ns = self.day.start_ns() + (step * interval_ns).clamp(START_NS, DAY_NS + END_NS);
             let before_ns = std::mem::replace(&mut last_ns, value.is_some().then_some(ts_ns));
             let Some(mut value) = value else {
+                // No member has a value here. If the previous step had one, end the series with a staleness
+                // marker.
                 rows.extend(before_ns.map(|_| marker(ts_ns)));
                 continue;
             };

@@ -115,7 +115,8 @@ impl Value {
     }
 }
 
-/// Lowers the schema by `steps`, and adds the buckets with equal indices.
+/// Lowers the schema by `steps`, each of which merges pairs of buckets: 1 and 2 become 1, and 3 and 4
+/// become 2. Even with 0 steps, it adds up adjacent entries with equal indices and removes empty buckets.
 fn coarser(buckets: &Buckets, steps: u32) -> Buckets {
     let mut out = Buckets::with_capacity(buckets.len());
     for (index, count) in buckets {
@@ -129,6 +130,8 @@ fn coarser(buckets: &Buckets, steps: u32) -> Buckets {
     out
 }
 
+/// Converts the stored form to indexed buckets. Each span is (offset from the end of the previous span,
+/// length), so the spans `(1, 2), (3, 1)` give the indices 1, 2 and 6.
 fn from_spans(stored: &StoredBuckets) -> Buckets {
     let (mut buckets, mut counts, mut index) = (Buckets::new(), stored.counts.iter(), 0i32);
     for (offset, length) in &stored.spans {

@@ -4,9 +4,12 @@
 //! searching for another installation ─▶ reading, until the format version and the record are stored ─▶ open
 //! ```
 //!
-//! The search takes up to half a minute, and a process that started during an outage is already running by then. Without this gate, it
-//! would send alerts for the other installation's rules, declare that installation's disks lost, and add its own rows and disk. After the
-//! search, a flush that came before the record would make a new installation look like one from an earlier release.
+//! The search takes up to half a minute, and a process that started during a bucket outage is already running
+//! by then. Without this gate, it would send alerts for the other installation's rules, declare that
+//! installation's disks lost, and add its own rows and disk.
+//!
+//! Writes stay restricted after the search, because data flushed before the installation's record is stored
+//! would make a new installation look like one from an earlier release.
 
 use crate::Bucket;
 use crate::metrics::Operation;

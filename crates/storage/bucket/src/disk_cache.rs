@@ -80,8 +80,11 @@ impl DiskCache {
         Ok(Self { address: address.to_owned(), files, single_flight, spared, metrics })
     }
 
-    /// Reads `ranges` of the object `name`, which has `object_bytes`. Missing bytes are requested from `fetch`. The ranges must lie
-    /// inside the object.
+    /// Reads `ranges` of the object `name`, whose size is `object_bytes`. The ranges must lie inside the
+    /// object.
+    ///
+    /// The cached parts are read from the disk (`load`). The missing parts are widened as `rounding` says and
+    /// requested from `fetch` (`fetch_once`). `assemble` then builds each range from the pieces.
     ///
     /// # Errors
     /// Errors of `fetch`.
@@ -171,7 +174,8 @@ impl DiskCache {
         self.spared.lock().remove(&self.object(name));
     }
 
-    /// Evicts all objects that are not in `names`, except for new objects that no call has listed yet.
+    /// Evicts all objects that are not in `names`. A newly inserted object is spared until a call has listed
+    /// it, or for at most `SPARED_FOR`.
     ///
     /// # Errors
     /// [`base::ErrorKind::Bug`].
@@ -196,7 +200,7 @@ impl DiskCache {
         removed.await.map_err(|e| Error::bug("cleaning the disk cache panicked").with_source(e))
     }
 
-    /// Number that stands for an object in the keys of its pages.
+    /// Returns the hash that identifies the object `name` in the keys of its pages.
     fn object(&self, name: &str) -> u128 {
         xxh3_128(format!("{}\n{name}", self.address).as_bytes())
     }
@@ -212,6 +216,7 @@ impl DiskCache {
                     let part = in_object(page, &(start.max(within.start)..end.min(within.end)));
                     let parts = if mask >> chunk & 1 == 1 { &mut cached } else { &mut missing };
                     match parts.last_mut() {
+                        // Extend the previous part, but never across the start of a requested range.
                         Some(last) if last.end == part.start && part.start != range.start => {
                             last.end = part.end
                         }
@@ -231,7 +236,8 @@ impl DiskCache {
         self.metrics.cache_misses.add(missing.len() as f64);
     }
 
-    /// Adds the `cached` ranges to `pieces`. Returns those that were evicted meanwhile or are damaged.
+    /// Reads the `cached` ranges into `pieces`. Returns the ranges that were evicted in the meantime or are
+    /// damaged.
     async fn load(
         &self,
         object: u128,

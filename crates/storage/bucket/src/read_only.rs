@@ -102,8 +102,9 @@ impl ReadOnlyBucket {
         })
     }
 
-    /// Lists any number of objects below `prefix` whose names come after `after`, in bounded memory. An object store lists them
-    /// by name, and continues after a failure. A directory lists them in any order.
+    /// Streams the objects below `prefix` whose names sort after `after`, in bounded memory. An object store
+    /// lists them in name order, and the listing resumes after a failure. A directory lists them in any
+    /// order.
     pub fn scan(&self, prefix: &str, after: Option<&str>) -> BoxStream<'static, Result<Object>> {
         let scan = Scan {
             bucket: self.0.clone(),
@@ -128,6 +129,7 @@ struct Scan {
     prefix: String,
     /// Names up to this one are left out. Some backends ignore the offset of a listing.
     after: String,
+    /// Name of the last object returned. A listing that has failed resumes after it.
     last: String,
     /// Whether the names have ascended so far. Only such a listing can continue after a failure.
     is_sorted: bool,
@@ -148,6 +150,7 @@ impl Scan {
                     let address = self.bucket.address();
                     return Err(Error::unavailable(format!("{address}: cannot list the objects: {error}")));
                 }
+                // Start the first listing, or restart a failed one after the last name returned.
                 _ => {
                     restarts += 1;
                     if self.last > self.after {

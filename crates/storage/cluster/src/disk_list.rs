@@ -1,4 +1,9 @@
-//! The list of disks in the bucket. `docs/internals/format/cluster.md` describes its objects.
+//! The list, stored in the bucket, of the ingester disks that may hold unflushed rows.
+//! `docs/internals/format/cluster.md` describes its objects.
+//!
+//! Each object is a numbered *announcement*: it names a disk, its node, and the disks that hold copies of its
+//! rows. `DiskList::compare` checks the list against gossip, to find disks whose nodes are gone and objects
+//! that the bucket has lost.
 //!
 //! An object never changes: a node writes the next object of its disk, and deletes the previous one. A node that has made sure
 //! that all rows of a disk are in blocks *releases* the disk: it writes a release mark, and deletes the disk's objects. Only
@@ -182,7 +187,8 @@ impl DiskList {
         self.bucket.note_repair(RepairKind::Cluster, &object_name(&disk.id, disk.number));
     }
 
-    /// Deletes the objects of the disk called `id` that newer ones replace, and tells servers without a cluster that the list has changed.
+    /// Deletes the outdated objects of the disk `id`, and notifies servers without a cluster that the list
+    /// has changed.
     pub fn delete_outdated<'a>(&'a self, id: &'a str) -> BoxFuture<'a, ()> {
         Box::pin(async move {
             let deleting = async {
@@ -264,8 +270,8 @@ impl DiskList {
         Ok(entries.into_values().collect())
     }
 
-    /// Tells `members` which disks there were when this node ran last, unless another node has reported them.
-    /// Call it at the start.
+    /// Tells `members` which disks existed when this node last ran, unless another node has already reported
+    /// them. Call it at startup.
     pub fn recall<'a>(&'a self, members: &'a Members) -> BoxFuture<'a, ()> {
         Box::pin(async move {
             if !members.view().knows_disks()
@@ -339,6 +345,8 @@ impl DiskList {
         })
     }
 
+    /// Lists the objects, adds the disks that gossip does not show to `members`, and restores announcements
+    /// that have vanished without a release mark.
     async fn compare(&self, members: &Members) -> Result<Listing> {
         // The known announcements are taken before the listing, because a later one may be absent from the listing without
         // being lost.
@@ -371,6 +379,8 @@ impl DiskList {
         let is_lost = |disk: &&Disk| leave_marks && objects.has_lost(disk) && !assumed.contains(disk);
         let mut has_lost_own = false;
         for disk in before.iter().filter(is_lost) {
+            // A healthy peer restores its own announcement. If this node's current one is lost, the caller is
+            // told. All others are restored here.
             match healthy().find(|member| member.has_disk(disk)) {
                 Some(owner) if owner.name != own.name => {}
                 Some(_) if own.copies_number > 0 => has_lost_own = own.is_listed,
@@ -392,6 +402,8 @@ impl DiskList {
         }
     }
 
+    /// Writes a vanished announcement again. That counts as a repair, unless its node's record says that it
+    /// is not stored in the bucket.
     async fn put_back(&self, disk: &Disk, members: &Members) {
         let view = members.view();
         let was_listed = view.member(&disk.node).is_none_or(|status| {
@@ -430,8 +442,8 @@ impl DiskList {
         }
     }
 
-    /// Removes the oldest of the missing disks whose rows nobody else has, if there are more than [`LOST_MAX`]. For a server without a
-    /// cluster: if it keeps no disk, it loses one with each crash.
+    /// Releases the oldest of the missing disks that have no copies, until at most [`LOST_MAX`] remain. This
+    /// is for a server without a cluster, which loses a disk with each crash if its disk is not persistent.
     ///
     /// # Errors
     /// [`ErrorKind::Unavailable`].

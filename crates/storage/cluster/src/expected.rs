@@ -26,15 +26,17 @@ use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, timeout};
 use xxhash_rust::xxh3::xxh3_128;
 
-/// Time between two comparisons of the record with gossip, which need no request.
+/// Time between two comparisons of the cached record with gossip. A comparison needs no request to the
+/// bucket.
 const TICK: Duration = Duration::from_secs(1);
 /// Timeout for one read or update of the record in the bucket.
 const TIMEOUT: Duration = Duration::from_secs(5);
 /// Time by which a change of the record may delay the end of a process.
 const LEAVE_TIMEOUT: Duration = Duration::from_secs(3);
-/// Time that a member has to write its own entry, before the others do it.
+/// Time that a member has to write its own entry before the other members write it.
 const PATIENCE: Duration = Duration::from_secs(10);
-/// Time between two readings while a member is missing. It may be behind a partition, where gossip announces no revision.
+/// Time between two reads of the record while a member is missing. That member may be behind a network
+/// partition, so gossip would not announce its changes to the record.
 const POLL_INTERVAL: Duration = Duration::from_secs(60);
 /// Maximum backoff after a failed request. The first pause is one [`TICK`].
 const PAUSE_MAX: Duration = Duration::from_secs(30);
@@ -69,7 +71,8 @@ pub struct ExpectedMembers {
 #[derive(Default)]
 struct Schedule {
     read_at: Option<Instant>,
-    /// The highest revision that peers had announced before the last reading. A record that was reset never reaches it.
+    /// The highest revision that peers had announced before the last read. The same number does not trigger
+    /// another read, because a record that was reset would never reach it.
     announced_revision: u64,
     /// The members that were silent at the last comparison. A member that dies just after its start may have
     /// stored its entry without announcing it.
@@ -148,7 +151,8 @@ impl ExpectedMembers {
         })
     }
 
-    /// Sends the requests that are due.
+    /// Reads the record if it may have changed, and writes it if it is out of date. This node's own entry and
+    /// settings are written at once, and other members' entries after `PATIENCE`.
     async fn synchronize(&self, schedule: &mut Schedule) -> Result<()> {
         let view = self.members.view();
         let healthy = view.members().iter().filter(|status| status.is_healthy);

@@ -30,7 +30,8 @@ impl Judge {
         Self { clock: ClockVote::new(offset_ns), bucket: BucketTrial::default() }
     }
 
-    /// Returns why the node that has `view` is unfit, if it is. `offset_ns` is as in [`Judge::new`].
+    /// Returns why this node is unfit and which roles it gives up, or `None` if it is fit. It gives up only
+    /// roles that a fit peer has. `offset_ns` is as in [`Judge::new`].
     pub fn judge(&mut self, view: &View, peers: &[PeerClock], offset_ns: i64) -> Option<Unfitness> {
         let peers_ahead_ns: Vec<i64> = peers.iter().map(|peer| peer.ahead_ns).collect();
         // A wrong clock comes first, because it also makes an object store reject signatures.
@@ -65,8 +66,9 @@ fn fit_peers(view: &View) -> impl Iterator<Item = &Arc<Member>> {
     peers.map(|status| &status.member).filter(|peer| peer.state == State::Active && peer.unfitness.is_none())
 }
 
-/// Returns why clients should not be sent to the node that has `view`. A node stays ready while it has a role that no fit node has,
-/// or while no fit node is ready, so that clients always have a node to go to.
+/// Returns why clients should not be sent to this node, or `None` if its fitness is no obstacle. An unfit
+/// node stays ready while it has a role that no fit node has, or while no fit node is ready, so that clients
+/// always have a node to go to.
 pub fn unreadiness(view: &View) -> Option<String> {
     let own = &view.member(view.own_name())?.member;
     let unfitness = own.unfitness.as_ref().filter(|unfitness| !unfitness.withdrawn_roles.is_empty())?;

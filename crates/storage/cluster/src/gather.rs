@@ -62,7 +62,7 @@ pub const RECENT: &str = "recent";
 /// Name of the operation that reads statistics of streams in recent rows.
 pub const STREAMS: &str = "streams";
 
-/// Name of the operation that tells which write-ahead logs a node can answer for.
+/// Name of the operation that lists the write-ahead logs whose rows a node can serve.
 pub const LOGS: &str = "logs";
 
 /// Timeout for an ingester's response. After it, the copies of its rows are requested from other nodes, if
@@ -142,7 +142,8 @@ impl Gatherer {
         FollowAll { local, network: self.0.clone(), signal }
     }
 
-    /// Starts a query about the rows in `range`. `None` if there is no node to query.
+    /// Starts a query for the rows in `range`. Returns `None` if there is no other node to ask and this node
+    /// holds no copies of other logs.
     fn peer_query(
         &self,
         local: Arc<dyn Recent>,

@@ -1,14 +1,15 @@
 //! Handoff: keeps rows safe when nodes leave, die, or lose their disks.
 //!
 //! ```text
-//! every second: ask all ingesters for a report ─▶ health
+//! each check: ask all ingesters for a report ─▶ health
 //!    ├─ too few nodes with copies of this node's rows are up ─▶ flush these rows
 //!    ├─ copies of a log without a writer                   ─▶ write their rows to blocks
 //!    └─ an ingester is gone, and all its rows are in blocks ─▶ read the catalogue, and do without it
 //! ```
 //!
-//! The only repair is to flush rows to the bucket: copies are never copied again. Each node checks the cluster by itself, and
-//! no agreement is needed: rows that two nodes both flush are read once.
+//! The only repair is to flush rows to the bucket: copies are never replicated again. Each node checks the
+//! cluster by itself. No consensus is needed, because rows that two nodes both flush are deduplicated when
+//! they are read.
 
 mod absence;
 mod list_upkeep;
@@ -198,6 +199,7 @@ impl Handoff {
         self.stores.iter().map(|store| store.recent.log_state()).collect()
     }
 
+    /// Updates the absences from `survey`, derives the cluster's health, and publishes it if it has changed.
     fn judge(&self, survey: &Survey, progress: &mut Progress) -> Health {
         let copies = self.network.copies;
         progress.absences.update(survey, copies);
@@ -237,7 +239,8 @@ impl Handoff {
         }
     }
 
-    /// Flushes this node's copies of logs that have lost their writer, once it is this node's turn.
+    /// Flushes this node's copies of logs that have lost their writer. The holders of a log's copies take
+    /// turns, `TURN` apart, so that normally only the first one flushes them.
     async fn write_copies(&self, survey: &Survey, progress: &mut Progress) {
         progress.copies.retain(|_, task| !task.is_finished());
         let (own_name, mut is_waiting) = (self.members.own().name.clone(), false);

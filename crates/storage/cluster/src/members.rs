@@ -85,8 +85,9 @@ impl Members {
         self.0.view.borrow().clone()
     }
 
-    /// The current view, after a new fitness check if the wall clock has jumped, so that a node with a wrong clock has given up
-    /// its roles. A caller that reads the time first and the view afterwards never works under a wrong clock.
+    /// Returns the current view. If the wall clock has jumped, fitness is checked first, so that a node with
+    /// a wrong clock has already given up its roles. A caller that reads the time and then calls this
+    /// therefore never does a role's work with a wrong clock.
     pub fn judged_view(&self) -> Arc<View> {
         let judged_offset_ns = self.0.judged_offset_ns.load(Ordering::Acquire);
         if self.0.clock.offset_ns().abs_diff(judged_offset_ns) > SECOND_NS.unsigned_abs() {

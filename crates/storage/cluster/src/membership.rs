@@ -1,13 +1,14 @@
 //! Gossip: how the records of all members reach every node, and which members are healthy.
 //!
-//! Once a second a node exchanges what it knows with a few random others: it sends a [`Digest`] with the
-//! versions that it has, and gets the [`News`] that it lacks together with the names of the members for which
-//! the other node lacks news. Each member increments its heartbeat; a member whose heartbeat stops is
-//! unhealthy after [`UNHEALTHY_NS`]. Which members should be running is a different question, which no
-//! timeout answers: see [`crate::expected`].
+//! Once a second, a node exchanges its knowledge with a few random peers. It sends a [`Digest`] of the
+//! versions that it has. The `Reply` contains the [`News`] that the node lacks, and the names of the members
+//! whose records the peer wants in return. Each member increments its heartbeat; a member whose heartbeat
+//! stops is unhealthy after [`UNHEALTHY_NS`]. Gossip does not say which members *should* be running: see
+//! [`crate::expected`].
 //!
-//! [`Membership`] is a plain state machine: its callers pass the time and carry the messages. A wrong suspicion costs a few
-//! bytes and no rows, so plain heartbeats suffice, without indirect probes.
+//! [`Membership`] is a plain state machine: its callers pass the time and carry the messages. Wrongly
+//! suspecting a member costs a few bytes and loses no rows, so plain heartbeats suffice, without indirect
+//! probes.
 
 mod known_disks;
 
@@ -336,6 +337,7 @@ impl Membership {
                 earlier: None,
             });
         }
+        // Accept a removal only for a member that is unhealthy here too, and has sent no heartbeat since.
         for (name, beat) in news.removed {
             let silent = self.entries.get(&name).filter(|entry| !self.is_healthy(entry, now_ns));
             if silent.is_some_and(|known| known.beat() <= beat) {
@@ -345,6 +347,8 @@ impl Membership {
         conflict.map_or(Ok(()), Err)
     }
 
+    /// Merges one peer's entry. The heartbeat and the record are updated separately, each only if it is
+    /// newer. A dropped member returns only with a newer heartbeat than its tombstone's.
     fn merge_one(&mut self, new: Entry) {
         let name = new.member.name.clone();
         if let Some(last) = self.forgotten.get(&name) {

@@ -1,10 +1,10 @@
 //! The reach of a disk: the positions up to which its logs have confirmed records. A disk that holds less
 //! than it once confirmed has lost data that other nodes rely on.
 //!
-//! Each start on a disk begins a run. A reach belongs to one run, because a disk that was restored from a
-//! snapshot soon passes its old positions again, with other records. So the disk keeps a history of where its
-//! runs ended, and a reach that is reported late still reveals the loss. Two clones have different runs, and
-//! neither holds the reach of the other.
+//! Each start of a process on a disk begins a *run*. A reach belongs to one run, because a disk that was
+//! restored from a snapshot soon passes its old positions again, with different records. So the disk keeps a
+//! history of where its runs ended, and a reach that is reported late still reveals the loss. Two clones of a
+//! disk have different runs, so neither satisfies a reach of the other.
 
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
@@ -59,6 +59,8 @@ impl History {
     /// Whether the disk has held the records of `reach` ever since it confirmed them. A reach of the current run always passes,
     /// because the running process checks its files itself.
     pub fn holds(&self, reach: &Reach) -> bool {
+        // A run older than a full history cannot be checked, and passes. Any other earlier run must have
+        // ended at or after the reach.
         let is_forgotten =
             self.earlier.len() >= RUNS_MAX && self.earlier.iter().all(|(run, _)| reach.run < *run);
         let has_ended_behind = |(run, ends): &(u64, Ends)| *run == reach.run && covers(ends, &reach.ends);

@@ -1,8 +1,13 @@
 //! Copies of this node's write-ahead log on other nodes.
 //!
-//! Each record goes to as many followers as there should be copies. The rows are acknowledged when a quorum of logs has the
-//! record; the remaining copies are made afterwards. A follower that fails or is slow is replaced by the next in order.
-//! With three or more zones, a quorum needs a log in another zone.
+//! Each record is sent to enough followers to reach the replication factor, which includes this node's own
+//! log. The rows are acknowledged when a quorum of logs has the record; the remaining copies are made
+//! afterwards. A follower that fails or is slow is replaced by the next in order. With three or more zones, a
+//! quorum needs a log in another zone.
+//!
+//! `followers` gives the order, and `copy_to_followers` sends one record. The `Ledger` records which disks
+//! hold each unflushed record. The sets of those disks are announced, so that other nodes know where the rows
+//! are if this node fails.
 
 mod ledger;
 
@@ -42,7 +47,7 @@ pub const COPY: &str = "copy";
 const NEXT_FOLLOWER_AFTER: Duration = Duration::from_secs(1);
 /// Time for making all copies of a record.
 const COPY_TIMEOUT: Duration = Duration::from_secs(4);
-/// Time within which a row reaches the WAL after the decision on who gets copies of it.
+/// Time allowed for a row to reach the WAL after it was decided whether the row gets copies.
 const LOG_TIMEOUT: Duration = Duration::from_secs(2);
 /// Memory for records that are acknowledged but still wait for followers. Beyond this limit, copying stops at
 /// the quorum.
@@ -82,7 +87,7 @@ struct Inner {
     incomplete_records: Gauge,
 }
 
-/// Incarnation of a follower, and the disk that took its copy.
+/// The incarnation of a follower, and the id of the disk that stored its copy.
 type Confirmation = (u64, Arc<str>);
 
 /// Record on its way to followers.
@@ -252,7 +257,8 @@ impl Inner {
         let (logs, least) = (self.copies.min(view.ingester_count()), view.write_quorum(self.copies) - 1);
         let wanted = logs.saturating_sub(1).max(least);
         let mut row = followers(view, &[]);
-        // Otherwise the loss of this node's zone would look like a loss of rows.
+        // Leave out the followers in this node's zone. Otherwise the loss of that zone would look like a loss
+        // of rows.
         let guarded_zone = guarded_zone(view);
         row.retain(|status| guarded_zone != Some(status.member.zone.as_str()));
         let confirmed_disk = |status: &&MemberStatus| {
@@ -265,7 +271,11 @@ impl Inner {
         (wanted, CopySet { disks, least })
     }
 
-    /// Makes all copies of `record`. Reports to `enough` as soon as a quorum has it, or cannot get it.
+    /// Makes all copies of `record`. Sends the result to `enough` as soon as a quorum has the record or
+    /// cannot be reached.
+    ///
+    /// `needed` followers make a quorum together with this node, and `wanted` followers complete the copies.
+    /// Further followers are tried after a failure, and every `NEXT_FOLLOWER_AFTER` while copies are missing.
     async fn copy_to_followers(self: Arc<Self>, record: Record, enough: oneshot::Sender<Result<()>>) {
         let view = self.view.borrow().clone();
         let ((wanted, planned), needed) = (self.plan(&view), view.write_quorum(self.copies) - 1);
@@ -348,7 +358,8 @@ impl Inner {
     }
 }
 
-/// The error for a record whose `stored` copies are no quorum: they are fewer than `needed`, or all in the zone of this node.
+/// The error for a record whose `stored` copies do not make a quorum: they are fewer than `needed`, or all in
+/// this node's zone.
 fn no_quorum(stored: usize, needed: usize, reason: &str) -> Error {
     Error::unavailable(if stored < needed {
         format!(

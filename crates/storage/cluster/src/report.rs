@@ -1,5 +1,5 @@
-//! Reports of ingesters about their unflushed rows, and the conclusions that follow from all reports
-//! together.
+//! The reports of ingesters about their unflushed rows, and the `Survey` that combines them to find absent
+//! disks, logs without a writer, and rows with too few copies.
 
 use crate::disks::{CopySet, Disk};
 use crate::gather::{LOGS, Network, decode_logs};
@@ -154,7 +154,8 @@ impl ReportService {
             reports.values().for_each(|report| reaches.note(&report.reaches));
             for (name, report) in &mut reports {
                 if report.history.as_ref().is_some_and(|history| !reaches.verify(&report.disk, history)) {
-                    // The disk has lost confirmed records, so its id counts as gone. Its node does not know that yet, and is told.
+                    // The disk has lost confirmed records, so treat its id as gone. Its node does not know
+                    // that yet, so send it the known reaches.
                     let known = reaches.of(&std::mem::replace(&mut report.disk, "".into()));
                     let other = view.member(name).filter(|_| !view.is_own(name));
                     telling.extend(
@@ -222,6 +223,8 @@ impl Survey {
         orphans
     }
 
+    /// Whether a node writes the log `log` of the store with the index `number`, or has replayed it and is
+    /// flushing its rows.
     fn is_written(&self, number: usize, log: &Arc<str>) -> bool {
         let mut stores = self.reports.values().filter_map(|report| report.stores.get(number));
         stores.any(|store| store.own.as_ref() == Some(log) || store.replayed.as_ref() == Some(log))
@@ -257,6 +260,8 @@ impl Survey {
     /// do not guarantee a quorum. A copy counts only if `is_there` accepts its disk.
     pub fn is_distrusted(&self, name: &str, copies: usize, is_there: impl Fn(&str) -> bool) -> bool {
         let quorum = self.view.write_quorum(copies);
+        // A set guarantees `least` copies among its disks. In the worst case, every absent disk held one of
+        // them.
         let certain = |set: &CopySet| {
             let absent = set.disks.iter().filter(|disk| !is_there(disk)).count();
             set.least.saturating_sub(absent)
@@ -267,6 +272,8 @@ impl Survey {
     }
 }
 
+/// Requests the report of `member`. A node of an older release can only list its logs, which gives a partial
+/// report.
 async fn ask(network: &Network, member: &Member) -> Result<Report> {
     let operation = if member.reports() { REPORT } else { LOGS };
     let request = Request { operation, body: Bytes::new(), timeout: REPORT_TIMEOUT };

@@ -1,9 +1,12 @@
 //! The ring: which ingester leads which streams.
 //!
-//! The ring has [`TOKENS`] evenly spaced tokens. Each token ranks all ingesters by a hash of token and name (rendezvous
-//! hashing) and takes the first one that still has room: at most 5 % more tokens than the mean. So every node computes the
-//! same ring from the same names, loads differ by at most 5 %, and a join or a death moves hardly more than the tokens that
-//! must move. Random tokens, as other systems draw them, give the fullest of 100 nodes a third more than the mean.
+//! The ring has [`TOKENS`] evenly spaced tokens. Each token ranks all ingesters by a hash of token and name
+//! (rendezvous hashing), and goes to the first one that is not full. An ingester is full with 5 % more tokens
+//! than the mean.
+//!
+//! So every node computes the same ring from the same names, and a node that joins or dies moves hardly more
+//! tokens than must move. With random tokens, as other systems use, the fullest of 100 nodes gets a third
+//! more than the mean.
 
 use std::cmp::Reverse;
 use std::collections::VecDeque;
@@ -19,7 +22,7 @@ const MAX_SHARE_PERCENT: usize = 105;
 /// Number of rings that are cached for reuse.
 const KEPT_RINGS: usize = 16;
 
-/// The most recently used rings. Nodes that leave and rejoin produce the same few rings, and building a ring
+/// The most recently built rings. Nodes that leave and rejoin produce the same few rings, and building a ring
 /// for 100 nodes takes some milliseconds.
 static KEPT: Mutex<VecDeque<Arc<Ring>>> = Mutex::new(VecDeque::new());
 
@@ -28,9 +31,9 @@ pub type Token = u16;
 
 /// Token of a stream.
 ///
-/// `width` is the number of bits by which the streams of a tenant are spread: with 0 all of them have one leader, with one
-/// more bit they spread over twice as many tokens, and half of them keep their leader. So a small tenant has one head and
-/// one block per flush, and a large one uses every ingester.
+/// A tenant's streams are spread over 2^`width` tokens. With a width of 0 they all have one leader. Each
+/// further bit doubles the number of tokens, and half of the streams keep theirs. So a small tenant has one
+/// head and one block per flush, and a large one uses every ingester.
 pub fn token(tenant: &str, fingerprint: u64, width: u32) -> Token {
     let tenant_bits = xxh3_64(tenant.as_bytes()) as usize;
     // The middle bits are used, because a head already uses the lowest and highest bits for its shards and
@@ -73,8 +76,8 @@ impl Ring {
         Self { names, owners }
     }
 
-    /// The ring of the ingesters called `names`, which are ascending and without repeats. It is computed only if it was not used
-    /// lately.
+    /// Returns the ring of the ingesters called `names`, which must be ascending and distinct. A recently
+    /// built ring is reused.
     pub fn shared(names: impl Iterator<Item = Arc<str>> + Clone) -> Arc<Self> {
         let kept = || KEPT.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(ring) = kept().iter().find(|ring| names.clone().eq(ring.names.iter().cloned())) {

@@ -26,7 +26,7 @@ pub struct View {
 }
 
 impl View {
-    /// The view of a node that knows only itself.
+    /// Creates the first view of `membership`.
     pub fn new(membership: &Membership, now_ns: i64) -> Self {
         let members = membership.members(now_ns);
         let ring = Ring::shared(leaders(&members));
@@ -161,6 +161,8 @@ impl View {
     /// Returns how many write-ahead logs must have a new row before it is acknowledged, for the replication
     /// factor `copies`. Missing ingesters count, so failures never lower the quorum.
     pub fn write_quorum(&self, copies: usize) -> usize {
+        // Add the missing ingesters that `ingester_count` leaves out, such as those whose rows are all in
+        // blocks.
         let is_counted = |name: &str| match self.member(name) {
             Some(status) => !status.is_released,
             None => self.missing_disks.iter().any(|disk| *disk.node == *name),

@@ -1,4 +1,8 @@
-//! Encoding of an index from the labels of its streams.
+//! Encodes the label index of a block from the labels of its streams.
+//!
+//! The distinct label pairs are sorted and numbered. Four tables follow from that: the label names, the value
+//! of each pair, the pair numbers of each stream (`write_deltas`), and the streams of each pair, called its
+//! postings (`write_runs`). The tables are compressed together with zstd.
 
 use crate::{DECODED_BYTES_MAX, MAGIC};
 use base::{Error, Result};
@@ -45,6 +49,8 @@ pub fn encode<'a>(streams: impl IntoIterator<Item = LabelsRef<'a>>) -> Result<Ve
         });
         stream_pairs.push(pairs.collect());
     }
+    // Pairs were numbered as they first appeared. `sorted_numbers` maps those numbers to positions in sorted
+    // order.
     let mut order: Vec<u32> = (0..postings.len() as u32).collect();
     order.sort_unstable_by_key(|at| postings[*at as usize].0);
     let mut sorted_numbers = vec![0u32; order.len()];
@@ -69,7 +75,8 @@ fn write_deltas(numbers: impl Iterator<Item = u32>, out: &mut Vec<u8>) {
 }
 
 /// Writes ascending ordinals as runs of consecutive numbers: the gap before each run, then its length - 1.
-/// Similar streams are neighbours in a block, so most postings are a few runs.
+/// For example, `2, 3, 4, 9` becomes `2, 2, 4, 0`. Similar streams are neighbours in a block, so most
+/// postings are a few runs.
 fn write_runs(ordinals: &[u32], out: &mut Vec<u8>) {
     let mut end = 0;
     for run in ordinals.chunk_by(|a, b| a + 1 == *b) {
@@ -81,6 +88,8 @@ fn write_runs(ordinals: &[u32], out: &mut Vec<u8>) {
     }
 }
 
+/// Lays out the uncompressed index: a header of counts and table sizes, the end offsets of all entries, and
+/// then the bytes of the tables.
 fn encode_tables<'a>(sorted: impl Iterator<Item = &'a Posting<'a>>, streams: &ByteTable) -> Result<Vec<u8>> {
     let (mut names, mut values, mut postings) =
         (ByteTable::default(), ByteTable::default(), ByteTable::default());

@@ -1,4 +1,9 @@
-//! Reading of an index: label names and values, labels of a stream, streams that match matchers.
+//! Reads the label index of a block: its label names and values, the labels of a stream, and the streams that
+//! satisfy matchers.
+//!
+//! All label pairs are numbered in sorted order, so the values of one name have consecutive numbers. A stream
+//! is stored as the ascending numbers of its pairs, each as the difference from the previous one. The
+//! postings of a pair list the ordinals of its streams, as runs.
 
 use crate::{DECODED_BYTES_MAX, HEAD_BYTES, MAGIC};
 use base::{Error, Result};
@@ -23,8 +28,8 @@ pub struct Index {
     postings: Table,
 }
 
-/// Offsets of a table: where its list of ends starts, and where the bytes start that these ends divide into
-/// entries.
+/// The position of a table in `raw`. `ends` is the offset of its list of `u32` end offsets, and `heap` the
+/// offset of the bytes that they divide into entries. `name_values` has no bytes: its ends are value numbers.
 #[derive(Clone, Copy, Debug, Default)]
 struct Table {
     ends: usize,
@@ -103,6 +108,8 @@ impl Index {
         Ok(index)
     }
 
+    /// Validates the tables, each given with its number of entries and its expected last end, and the order
+    /// of names and values.
     fn check(&self, tables: &[(Table, usize, usize)]) -> Result<()> {
         for (table, count, len) in tables {
             let ends: Option<Vec<u32>> =
@@ -289,7 +296,8 @@ impl Index {
     /// # Errors
     /// [`base::ErrorKind::Corrupt`].
     pub fn matching_streams(&self, matchers: &[Matcher]) -> Result<Vec<u32>> {
-        // Access policies also select the other spelling of a label, which most blocks lack.
+        // Return early if a required label is absent. Access policies also select the alternative spelling of
+        // a label, which most blocks lack.
         if matchers.iter().any(|matcher| self.find_name(&matcher.name).is_none() && !matcher.matches_empty())
         {
             return Ok(Vec::new());
@@ -331,6 +339,8 @@ impl Index {
         Ok(out)
     }
 
+    /// Adds the streams that have the label pair `value` to `out`. Each run is stored as the gap before it
+    /// and its length minus 1.
     fn add_posting(&self, value: usize, out: &mut RoaringBitmap) -> Result<()> {
         let mut rest = self.bytes(self.postings, value);
         let mut end = 0u64;

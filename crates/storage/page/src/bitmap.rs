@@ -27,7 +27,8 @@ impl Bitmap {
         Self { words: (0..rows.div_ceil(64)).map(word).collect() }
     }
 
-    /// Set of the positions in `values` for which `is_wanted` returns true. It is fastest if they are few.
+    /// Returns the set of positions in `values` for which `is_wanted` is true. It is fastest when few values
+    /// are wanted.
     pub fn of_values<T: Copy>(values: &[T], is_wanted: impl Fn(T) -> bool) -> Self {
         let word = |chunk: &[T]| {
             // A fold has no early exit, so the compiler can vectorize it.
@@ -39,7 +40,7 @@ impl Bitmap {
         Self { words: values.chunks(64).map(word).collect() }
     }
 
-    /// Set of the rows whose number is in `wanted`. All numbers are below `end`.
+    /// Returns the set of rows whose entry in `numbers` is one of `wanted`. All numbers must be below `end`.
     pub fn of_numbers(numbers: &[u32], wanted: &[u32], end: usize) -> Self {
         if wanted.len() > COMPARED_NUMBERS_MAX {
             let mut is_wanted = vec![0u8; end];

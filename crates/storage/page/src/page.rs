@@ -1,4 +1,8 @@
-//! Page: its entry in the directory of a block, and how to read it.
+//! A page as its entry in a block's directory describes it, and the steps of reading it.
+//!
+//! `entry_may_match` and `may_match` rule a page out by its entry and by its filters, without its body.
+//! `count_query` answers some requests from row counts alone. Otherwise `needed_ranges` gives the bytes to
+//! fetch, and `scan` or one of its variants decodes the matching rows.
 
 use crate::cached_page::CachedPage;
 use crate::codec::DECODED_BYTES_MAX;
@@ -146,6 +150,8 @@ impl Page {
     /// Returns a predicate that says whether `request` needs a section. Without a summary, the names of the metadata columns are unknown,
     /// so no column can be skipped by name.
     pub(crate) fn needs(&self, request: &ScanRequest) -> impl Fn(Tag) -> bool {
+        // `columns` has one bit for each needed metadata column. Lines with references need all metadata to
+        // be restored.
         let columns = self.summary.as_ref().map_or(u64::MAX, |summary| summary.needed_columns(request));
         let restores_from_metadata = self.kind == PageKind::LineReferences && request.reads_bodies();
         move |tag| {
@@ -298,8 +304,9 @@ impl Page {
         self.scan_summarized(parts, runs, &[], request, stats)
     }
 
-    /// Like [`Page::scan`], with a summary of each of `runs`. Summaries can save reading times, and allow to merge rows of
-    /// several runs; these are returned as rows of the first run.
+    /// Like [`Page::scan`], with a summary of each of `runs`. Summaries can make it unnecessary to read
+    /// timestamps, and allow the rows of several runs to be merged. Merged rows are returned as rows of the
+    /// first of those runs.
     ///
     /// # Errors
     /// [`base::ErrorKind::Corrupt`].

@@ -89,8 +89,8 @@ impl<'a> RunSlice<'a> {
         (byte_range(&self.rows.ends, &self.range).len() + metadata) as u64
     }
 
-    /// End of the longest prefix that fits into a page that already has `used_bytes` and `used_rows`. The start of the slice if
-    /// not even one row fits.
+    /// Returns the end of the longest prefix of this slice that fits into a page which already holds
+    /// `used_bytes` and `used_rows`. That is the start of the slice if not even one row fits.
     pub fn fitting_end(&self, used_bytes: u64, used_rows: usize) -> usize {
         let Range { start, end } = self.range;
         let end = end.min(start.saturating_add(PAGE_ROWS_MAX.saturating_sub(used_rows)));
@@ -152,6 +152,8 @@ pub(crate) fn is_needed(tag: Tag, request: &ScanRequest) -> Option<bool> {
         tag if line::is_section(tag) => Some(request.reads_bodies()),
         tag => {
             let spans = request.span_fields().and_then(|fields| span::is_needed_for_fields(tag, fields));
+            // The remaining sections belong to sample or span pages. Each helper returns `None` for a tag
+            // that it does not know.
             match (sample::is_needed_without_bodies(tag), span::is_needed_for_lookup(tag)) {
                 (Some(without_bodies), _) => Some(without_bodies || request.reads_bodies()),
                 _ if spans.is_some() => spans,

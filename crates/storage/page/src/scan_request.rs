@@ -1,4 +1,9 @@
-//! Request to scan pages, prepared once for all pages.
+//! A request to scan pages, prepared once for all pages.
+//!
+//! The predicates are compiled into `Condition`s, which test rows, and `FilterProbe`s, which rule out whole
+//! pages by their filters. Clones share both. The `with_*`, `without_*` and `for_*` methods derive variants
+//! of a request. The other methods tell a scan which parts of a page it must read, and which shortcuts it may
+//! take.
 
 use crate::condition::{Condition, FilterProbe, Filters};
 use crate::hidden_rows::HiddenRows;
@@ -142,6 +147,7 @@ impl ScanRequest {
     /// node receives no hints, and it searches for a key set as plain text, if at all.
     #[must_use]
     pub fn for_rows_of_others(&self) -> Self {
+        // A condition is open if the other node may not have applied it exactly.
         let is_open = |condition: &&Condition| match condition {
             Condition::Metadata(matcher) => matcher.is_hint(),
             condition => matches!(condition, Condition::Keys(_)),
@@ -254,7 +260,8 @@ impl ScanRequest {
         !self.prepared.filter_probes.is_empty()
     }
 
-    /// Whether filters can rule out pages, given whether they contain the keys of bodies.
+    /// Whether a page's filters can rule it out. `has_body_keys` says whether these filters contain the keys
+    /// of bodies.
     pub(crate) fn can_use_filters_of(&self, has_body_keys: bool) -> bool {
         self.prepared.filter_probes.iter().any(|probe| has_body_keys || !probe.has_body_keys)
     }
@@ -332,7 +339,7 @@ impl ScanRequest {
             .any(|c| matches!(c, Condition::Text(_) | Condition::Key(_) | Condition::Keys(_)))
     }
 
-    /// Whether lengths of bodies are not needed, unless bodies are read.
+    /// Whether the scan may skip the lengths of bodies when it does not read the bodies themselves.
     pub(crate) fn ignores_lengths(&self) -> bool {
         self.reduction.is_some()
     }

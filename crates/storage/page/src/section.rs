@@ -129,6 +129,8 @@ impl SectionWriter {
         self.add_compressed(tag, raw, &ends, |out| codec::compress_parts(raw, ends.iter().copied(), out))
     }
 
+    /// Adds a section that `usual` compresses. For a dense page, the dense compressor runs instead, and
+    /// receives `usual` and the `ends` of the parts of `raw`.
     fn add_compressed(
         &mut self,
         tag: Tag,
@@ -346,6 +348,8 @@ impl<'a> PageBody<'a> {
         Ok(SectionContent { bytes: self.decoded(tag)?.unwrap_or_default().into(), is_copy: true })
     }
 
+    /// Returns the stored bytes of `section`, which begins at offset `start` of the body, and verifies its
+    /// checksum.
     fn slice(&self, section: &Section, start: u64) -> Result<&'a [u8]> {
         let (tag, len) = (section.tag.number(), section.stored_len as usize);
         let bytes = if len == 0 { Some(&[][..]) } else { self.find(start, len) };
@@ -357,6 +361,8 @@ impl<'a> PageBody<'a> {
         Ok(bytes)
     }
 
+    /// Returns `len` bytes at offset `start` of the body, or `None` unless a single fetched part contains
+    /// them all.
     fn find(&self, start: u64, len: usize) -> Option<&'a [u8]> {
         let part = self.starts.partition_point(|part_start| *part_start <= start).checked_sub(1)?;
         let offset = usize::try_from(start - self.starts.get(part)?).ok()?;

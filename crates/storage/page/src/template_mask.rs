@@ -1,5 +1,9 @@
-//! Turns lines into templates. A *variable* is a maximal run of hexadecimal digits, `.`, `:` and `-` that has a decimal digit:
-//! a number, a time, an address or an id.
+//! Turns lines into templates. A *variable* is a maximal run of hexadecimal digits, `.`, `:` and `-` that has
+//! a decimal digit: a number, a time, an address or an id. For example, `job 4f3a failed after 31 ms` becomes
+//! `job 0 failed after 0 ms`.
+//!
+//! `Masker::classify` builds two bitmaps of the line. `Masker::append_template` finds the next digit in the
+//! first, and uses the second to extend it in both directions to a whole variable.
 
 /// The placeholder for a variable in a template. Every digit of a line belongs to a variable, so a template has no other digits.
 pub const VARIABLE: u8 = b'0';
@@ -10,7 +14,8 @@ const CHUNK_BYTES: usize = 64;
 /// Whether `byte` can be a part of a variable. Changing the case of a letter does not change this.
 #[inline(always)]
 pub fn is_variable_byte(byte: u8) -> bool {
-    // Without branches, so that the compiler tests many bytes at once.
+    // Tests the ranges `0` to `:`, `a` to `f` in either case, and `-` to `.`. There are no branches, so that
+    // the compiler tests many bytes at once.
     (byte.wrapping_sub(b'0') <= b':' - b'0')
         | ((byte | 0x20).wrapping_sub(b'a') < 6)
         | (byte.wrapping_sub(b'-') <= b'.' - b'-')

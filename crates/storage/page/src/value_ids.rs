@@ -1,4 +1,8 @@
 //! Small ids for the values of a column, so that equal values can be found by comparing integers.
+//!
+//! For example, the values `x, y, x, z` have the ids `[0, 1, 0, 2]` and the first positions `[0, 1, 3]`. Keys
+//! from a small range are numbered with a lookup table (`from_table`), and all others with a hash map
+//! (`from_fn`).
 
 use hashbrown::HashMap;
 use std::hash::Hash;
@@ -39,7 +43,8 @@ impl ValueIds {
         Self { ids: ids.clone(), firsts: ids }
     }
 
-    /// Ids of values that are equal if their keys are. All keys must be less than `end`; larger ones count as `end - 1`.
+    /// Assigns ids to values that are equal if their keys are. All keys must be less than `end`. A larger key
+    /// may count as `end - 1`.
     pub fn from_keys(keys: impl ExactSizeIterator<Item = u32>, end: usize) -> Self {
         if end > TABLE_ENTRIES_PER_VALUE * keys.len() + TABLE_ENTRIES_MIN {
             return Self::from_hashed(keys);
@@ -88,7 +93,7 @@ impl ValueIds {
         }
     }
 
-    /// New ids for the values at `positions`, and the old id of each new one.
+    /// Numbers the values at `positions` afresh. Also returns a table from each new id to the old id.
     pub fn select(&self, positions: &[u32]) -> (Self, Vec<u32>) {
         let ids = positions.iter().map(|position| self.ids.get(*position as usize).copied().unwrap_or(0));
         let ids: Vec<u32> = ids.collect();

@@ -1,10 +1,11 @@
 //! Admission control: limits how many active streams a tenant has, and how fast each stream may ingest.
 //!
-//! A stream is active from its first row until it has received no row for a while, whether its rows are in
-//! memory or already in blocks. So a flush does not change what the limits allow. It also ends when its rows are deleted.
-//! The streams in memory are a cache of that fact, which [`crate::active_streams`] fills.
+//! A stream is active from its first row until it has received no row for a while, or until its rows are
+//! deleted. It does not matter whether its rows are in memory or already in blocks, so a flush does not
+//! change what the limits allow. The active streams in memory are only a cache, which
+//! [`crate::active_streams`] fills from the stored rows.
 //!
-//! Beyond the limit on their number, new streams are rejected for the senders that have used it up
+//! Once the stream limit is reached, new streams are rejected for the senders that have used up the limit
 //! ([`base::shares`]).
 //!
 //! If an ingestion policy has its own stream limit, its streams are counted separately.
@@ -81,6 +82,8 @@ impl Spread {
     /// raises this node's limit by their number, and the tenant has no less room than before.
     fn observe(&mut self, leaders: u64, active: u64, now_ns: i64) -> u64 {
         if leaders > self.leaders.max(1) {
+            // Assume an even spread. Going from 2 to 3 nodes with 900 active streams, 600 stay here and 300
+            // move.
             self.moved = active - active * self.leaders.max(1) / leaders;
             self.changed_ns = now_ns;
         } else if leaders < self.leaders {
@@ -150,7 +153,8 @@ impl StreamCounts {
     fn add_moved(&mut self, moved: u64) {
         let [here, in_cluster] = self.tenant;
         self.tenant[0] = (here + moved).min(in_cluster);
-        // The owners of the moved streams are unknown.
+        // The owners of the moved streams are unknown, so if any have moved, the cluster-wide limit applies
+        // to each owner.
         self.owner[0] = self.owner[usize::from(moved > 0)];
     }
 
@@ -223,6 +227,7 @@ fn register<'s>(
         *oldest_ns = last_ns.min(*oldest_ns);
         match streams.entry(fingerprint) {
             Entry::Occupied(mut slot) => slot.get_mut().last_ns = last_ns.max(slot.get().last_ns),
+            // A stream that is known to have received only backfills does not become live here.
             Entry::Vacant(_)
                 if backfilled.as_ref().is_some_and(|old| old.streams.contains_key(&fingerprint)) => {}
             Entry::Vacant(slot) => {
@@ -303,6 +308,8 @@ impl Admission {
                 Entry::Vacant(_) if signal.is_exempt_from_limits(stream.labels) => continue,
                 Entry::Vacant(slot) => match counts.take(shares, StreamOwner::of(signal, stream.labels)) {
                     Ok(holder) => {
+                        // A backfilled stream that becomes live changes groups, and does not count as
+                        // created. `known` is then 1.
                         let known = backfilled
                             .as_mut()
                             .map_or(0, |old| old.remove(&[stream.fingerprint()], i64::MAX));
@@ -416,6 +423,8 @@ impl ActiveStreams {
         for (position, stream) in checked {
             let (fingerprint, holder) =
                 (stream.fingerprint(), StreamOwner::of(signal, stream.labels).hashed());
+            // Remove the stream first, so that the check treats known and new streams alike. `known` is 1 if
+            // it was there.
             let known = self.remove(&[fingerprint], i64::MAX);
             if let Err(reason) = counts.check_backfill([live, &self.shares], holder.owners[0]) {
                 admitted.refused.push(RejectedStream { stream: position, reason });

@@ -1,4 +1,8 @@
 //! Background work of a store: flushes, catalogue refresh, removal of idle streams, compaction and retention.
+//!
+//! `run` starts the loops in three stages. Flushes are among those that start as soon as the store is ready.
+//! The catalogue refresh starts once the catalogue is read, and maintenance once the names of all blocks are
+//! known. Most loops wake up once per tick, and run a *round* (one pass of a job) when its `Schedule` is due.
 
 use crate::compact::CompactionMode;
 use crate::engine::{Engine, Phase};
@@ -61,7 +65,7 @@ impl Schedule {
         due
     }
 
-    /// Shortens the period that has just begun if its round `has_failed`.
+    /// If the round `has_failed`, shortens the period that has just begun to at most `RETRY_INTERVAL`.
     fn retry_if(&mut self, has_failed: bool) {
         if has_failed {
             self.last_ns = self.last_ns.saturating_sub((self.period.ns() - RETRY_INTERVAL.ns()).max(0));
@@ -149,6 +153,7 @@ fn spawn_loop(
     });
 }
 
+/// Whether this process takes part in the maintenance of the store's signal.
 fn takes_part(engine: &Engine) -> bool {
     engine.division.takes_part(engine.signal)
 }
@@ -213,7 +218,9 @@ async fn run_catalogue_loop(engine: &Engine) {
     }
 }
 
-/// Updates the metric of the size of all blocks, unless the catalogue is still at the entry `measured`.
+/// Updates the metric of the size of all blocks, unless the catalogue is unchanged. `measured` holds the
+/// catalogue's sequence number at the previous call. While the catalogue is incomplete, it is `None` and the
+/// metric is removed.
 fn measure_blocks(engine: &Engine, measured: &mut Option<u64>) {
     let state = engine.catalogue.state();
     let sequence = state.is_complete().then_some(state.sequence);
@@ -347,6 +354,8 @@ async fn run_compaction_loop(engine: &Engine) {
             let leads = engine.division.leads(engine.signal);
             // The search also finds lost blocks, but only among the loaded blocks.
             let searches = leads || takes_part(engine) && !engine.catalogue.state().is_complete();
+            // A process that does not search runs an empty round, which clears its warning about an earlier
+            // failed search.
             if !searches || orphans.is_due(now_ns) {
                 let round = only_if(searches, engine.mark_orphans(now_ns));
                 let has_search_failed = engine.run_round("search for orphaned objects", round).await;

@@ -93,7 +93,7 @@ pub struct Catalogue {
     state: ArcSwap<State>,
     /// Held while `state` is replaced.
     tip: parking_lot::Mutex<Tip>,
-    /// Held while a query reads entries that another node has named.
+    /// Held while a query reads the entries up to a number that another node has reported.
     following: Mutex<()>,
     /// Held while the log is written, or read to its end.
     log: Mutex<LogStatus>,
@@ -108,7 +108,7 @@ pub struct Catalogue {
     older: OlderDays,
     /// Flushes that wait for their commit.
     flushes: FlushGroup,
-    /// See [`Catalogue::is_read`].
+    /// Whether the log has yet to be read. See [`Catalogue::is_read`].
     is_unread: AtomicBool,
     local: LocalStatus,
 }
@@ -146,7 +146,8 @@ fn forget_restored(deleted: &mut Vec<String>, change: &Change) {
 struct LogStatus {
     /// Time at which the state was last known to be the newest. `None` before the log was read.
     read_ns: Option<i64>,
-    /// Time of the last check for changes, even a failed one, unless this process has paused since `read_ns`.
+    /// Time of the last check for changes, even a failed one. It stops advancing if this process has paused
+    /// since `read_ns`.
     watched_ns: Option<i64>,
     /// Numbers of the snapshots and the monotonic times at which they were first seen, oldest first.
     snapshots: Vec<(u64, i64)>,
@@ -154,7 +155,7 @@ struct LogStatus {
     listed_ns: Option<i64>,
     /// Oldest object that a new process needs; `None` for the first entry.
     base: Option<ObjectId>,
-    /// Change mark of the bucket before the last reading of [`Catalogue::refresh_if_changed`].
+    /// The bucket's change mark, as read just before [`Catalogue::refresh_if_changed`] last read the log.
     mark: Option<ChangeMark>,
     /// Highest entry number that another node has reported, and that could not be reached by reading entry
     /// after entry.
@@ -261,6 +262,8 @@ impl Catalogue {
         change: &Change,
         condition: impl Fn(&State) -> bool,
     ) -> Result<bool> {
+        // The loop repeats when another writer wins the race for the next number. The state is then read
+        // again and rechecked.
         let nonce = rand::random();
         for race in 0..RACES_MAX {
             let state = self.state_for_commit(log, race > 0).await?;
@@ -374,6 +377,7 @@ impl Catalogue {
         })
     }
 
+    /// Whether this process should write a snapshot of `state` now.
     fn is_snapshot_due(&self, log: &LogStatus, state: &State) -> bool {
         let (entries, lines) = {
             let tip = self.tip.lock();
@@ -432,7 +436,8 @@ impl Catalogue {
         Ok(is_new)
     }
 
-    /// Deletes the objects before the newest snapshot that is old enough, oldest first.
+    /// Finds the newest snapshot that has been known for longer than `KEEP_NS`, and deletes the objects
+    /// before it, oldest first.
     async fn delete_superseded(&self, log: &mut LogStatus) -> Result<()> {
         let now_ns = self.clock.monotonic_ns();
         let Some(at) = log.snapshots.iter().rposition(|(_, since_ns)| now_ns - since_ns > KEEP_NS) else {
@@ -440,7 +445,8 @@ impl Catalogue {
         };
         let (keep, _) = log.snapshots[at];
         let listing = self.list_log().await?;
-        // The objects before a gap may be a fork. They wait for the next audit.
+        // The objects before a gap may be a fork of the log. Nothing is deleted until an audit has looked at
+        // them, and clearing `listed_ns` makes that audit due.
         if log.has_new_strays(&listing) {
             log.listed_ns = None;
             return Ok(());

@@ -142,6 +142,8 @@ impl Engine {
         unmergeable: &mut HashSet<String>,
         done: &mut CompactionStats,
     ) -> Result<()> {
+        // `refused` has the names of the inputs that the bucket has refused to read. The next plans skip
+        // them.
         let mut refused = HashSet::new();
         while self.owns_block(meta, mode.scope())
             && let Some(inputs) = self.next_merge(meta, &*unmergeable | &refused, mode).await?
@@ -282,6 +284,7 @@ impl Engine {
                 .map(|meta| Tombstone { tenant: meta.tenant.clone(), name: meta.name.clone(), at_ns })
                 .collect();
             outputs.retain(|output| !inputs.iter().any(|input| input.name == output.name));
+            // If all inputs were downsampled in the same way, the outputs keep that mark.
             if let Some(first) = inputs
                 .first()
                 .filter(|first| inputs.iter().all(|input| input.downsampled == first.downsampled))
@@ -472,7 +475,7 @@ impl Engine {
         // Rows that have the dense encoding keep it.
         let is_dense = self.bucket.may_write(bucket::StoredFormat::DensePages)
             && inputs.iter().any(|input| input.block.is_dense());
-        // Old blocks of logs are larger than others, and a rewrite does not divide them again.
+        // Dense blocks of logs are larger than the usual limit, and a rewrite must not split them again.
         let largest_bytes = metas().filter(|meta| meta.is_dense).map(|meta| meta.raw_bytes).max();
         Ok(MergeTarget {
             tenant: first.tenant.clone(),

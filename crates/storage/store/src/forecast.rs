@@ -4,8 +4,11 @@
 //! growth after n days = daily intake × n, for at most the retention period − the blocks that expire until then
 //! ```
 //!
-//! Blocks say when their rows were received, and compaction keeps that. So the estimate is the same after a restart, and does not see
-//! the space that the write-ahead log and replaced blocks take for a while.
+//! Blocks record when their rows were received, and compaction keeps these times. So the estimate is the same
+//! after a restart, and ignores the space that the write-ahead log and replaced blocks take for a while.
+//!
+//! `groups` groups the blocks by their tenants' retention periods. For each group, `daily_intake` estimates
+//! the bytes per day, and `RetentionGroup::growth` applies the formula to each day of the next year.
 
 use crate::block::BlockMeta;
 use crate::catalogue::State;
@@ -22,7 +25,8 @@ const HORIZON_DAYS: usize = 365;
 /// A time range is split into this many equal windows, whose intakes are compared. For a week, each window is
 /// a day.
 const WINDOWS: usize = 7;
-/// A window counts with at most this multiple of the median window. More is a one-time event.
+/// A window's intake is capped at this multiple of the median window. Anything above that is taken for a
+/// one-time event.
 const WINDOW_RATIO_MAX: f64 = 1.5;
 /// The forecast uses the last day's intake instead of the week's if it is this many times as large.
 const SURGE_RATIO: f64 = 2.0;
@@ -33,7 +37,7 @@ const IMPORTED_AGE_NS: i64 = DAY_NS;
 /// The retention period of rows that never expire.
 const FOREVER_NS: i64 = i64::MAX;
 
-/// Bytes that are added after 0, 1, 2 and more days. They are negative if more expires than arrives.
+/// Net growth in bytes after 0, 1, 2 and more days. A value is negative if more expires than arrives.
 #[derive(Clone, Debug)]
 pub struct Growth(Vec<f64>);
 
@@ -41,7 +45,7 @@ pub struct Growth(Vec<f64>);
 #[derive(Clone, Copy, Debug)]
 struct Times {
     now_ns: i64,
-    /// The time by which blocks expire.
+    /// The clock's confirmed time, which decides when blocks expire.
     confirmed_ns: i64,
     /// Rows that arrived in this time before now may be in no block yet.
     unflushed_ns: i64,
@@ -70,6 +74,7 @@ impl Growth {
     pub fn time_to_ns(&self, bytes: u64) -> Option<i64> {
         let bytes = bytes as f64;
         let day = self.0.iter().position(|added| *added > bytes)?.checked_sub(1)?;
+        // Interpolate linearly within the day on which the growth passes `bytes`.
         let part = (bytes - self.0[day]) / (self.0[day + 1] - self.0[day]);
         Some(((day as f64 + part) * DAY_NS as f64) as i64)
     }
@@ -98,6 +103,7 @@ impl RetentionGroup {
     }
 
     fn growth(&self, times: Times) -> Growth {
+        // `expiring_bytes[n]` is the size of the blocks that expire on the `n`th day from now, starting at 1.
         let mut expiring_bytes = vec![0; HORIZON_DAYS + 1];
         for meta in &self.blocks {
             let left_ns = meta.max_ns.saturating_add(self.longest_ns()).saturating_sub(times.confirmed_ns);
@@ -121,7 +127,9 @@ impl RetentionGroup {
         let live: Vec<&BlockMeta> = self.blocks.iter().map(|meta| &**meta).filter(is_live).collect();
         let Some(oldest_ns) = live.iter().map(|meta| meta.received_min_ns).min() else { return 0.0 };
         let history_ns = times.now_ns.saturating_sub(oldest_ns);
-        // Only blocks that are beyond the shorter periods show which part of the intake stays. Expired rows leave within a day.
+        // Only blocks that are older than the shorter periods show how much of the intake stays. So the
+        // measured range ends before the longest of these periods that the history covers, plus one day,
+        // because expired rows are removed within a day.
         let shorter = self.periods_ns.iter().filter(|period_ns| **period_ns < self.longest_ns());
         let passed_ns = shorter.filter(|period_ns| **period_ns - DAY_NS <= history_ns).max();
         let settled_ns = passed_ns.map_or(times.unflushed_ns, |period_ns| period_ns.saturating_add(DAY_NS));
@@ -134,7 +142,8 @@ impl RetentionGroup {
     }
 }
 
-/// Bytes a day that `blocks` received in `range`, without one-time events.
+/// Returns the bytes per day that `blocks` received in `range`, without one-time events. Each block's size is
+/// spread evenly over its receive times.
 fn steady_daily_bytes(blocks: &[&BlockMeta], range: Range<i64>) -> f64 {
     let length_ns = range.end.saturating_sub(range.start);
     if length_ns < HISTORY_NS_MIN {

@@ -78,7 +78,8 @@ pub struct Head {
     content: HeadContent,
 }
 
-/// Lists of the streams that queries have read so far, and their number in each shard.
+/// Lookup lists of streams, which queries extend on demand. `counts` says how many streams of each shard the
+/// lists have.
 #[derive(Debug, Default)]
 struct ReadStreams {
     lists: StreamLists,
@@ -192,6 +193,8 @@ impl Head {
         let mut streams = batch.streams();
         let mut window = Vec::with_capacity(shard_order::STREAMS_MAX.min(batch.stream_count()));
         let mut sets = Vec::new();
+        // Take the streams in windows, and group each window by shard, so that a shard is locked only once
+        // per window.
         loop {
             window.clear();
             window.extend(streams.by_ref().take(shard_order::STREAMS_MAX));
@@ -293,7 +296,8 @@ impl Head {
         Some(self.view_streams(&ids, range))
     }
 
-    /// Does the same as [`Head::add_label_texts`] and returns true if that takes only microseconds.
+    /// If that takes only microseconds, does the same as [`Head::add_label_texts`] and returns true.
+    /// Otherwise does nothing.
     pub fn add_few_label_texts(&self, query: &StreamQuery, part: &LabelPart, texts: &mut TextSet) -> bool {
         let is_quick = self.counts_in_whole(query)
             && self.lists.try_lock().is_some_and(|read| {
@@ -332,7 +336,7 @@ impl Head {
         views
     }
 
-    /// Calls `read` with the lists of all streams.
+    /// Adds the streams that are new since the last call to the lists, and then calls `read` with the lists.
     fn with_lists<T>(
         &self,
         mut known: MutexGuard<'_, ReadStreams>,

@@ -10,8 +10,9 @@
 //! Each process stores the keys of the blocks that it writes ([`emit`]). The owner of a tenant merges these indexes, and the owner of
 //! a day reads its blocks that are in none ([`maintain`]).
 //!
-//! Indexes are made of blocks and can be made again. The catalogue does not know them. A block is left out of a query only if an index
-//! lists its name and lacks a key that each matching row has. Whatever else happens, the block is read.
+//! Indexes are derived from blocks and can be rebuilt. The catalogue does not list them. A query skips a
+//! block only if an index lists the block's name and lacks a key that each matching row has. In every other
+//! case, including any error, the block is read.
 
 mod build;
 mod coverage;
@@ -43,16 +44,17 @@ const BLOCKS_MIN: usize = 8;
 
 /// Time after which a query lists the indexes of its tenant again.
 const REFRESH_NS: i64 = 5 * MINUTE_NS;
-/// The same while many full blocks are in none of them.
+/// Replaces `REFRESH_NS` while many full blocks are in no index.
 const BEHIND_REFRESH_NS: i64 = 30 * SECOND_NS;
 
 /// Manifests that are read, and objects that are deleted, at the same time.
 const PARALLEL_REQUESTS: usize = 16;
 
-/// Time after which indexes are listed and looked after, although nothing that concerns them is known to have changed.
+/// Time after which indexes are listed and maintained even if no relevant change is known.
 const QUIET_NS: i64 = HOUR_NS;
 
-/// Time after which a query does without indexes, because its blocks may be cached while the bucket does not answer.
+/// Time after which a query continues without indexes. Its blocks may be cached even though the bucket does
+/// not answer.
 const TIMEOUT: Duration = Duration::from_secs(5);
 
 /// An index, or the reason why its manifest cannot be used.
@@ -93,7 +95,9 @@ impl Engine {
         Some(indexes).filter(|indexes| !indexes.is_empty())
     }
 
-    /// Names of the indexes of `tenant`. An old list is renewed in the background, and waited for if its parts may be deleted.
+    /// Returns the listed indexes of `tenant`. A listing older than `refresh_ns` is renewed in the
+    /// background. The call waits for that only if the listing is older than `valid_ns`, because its parts
+    /// may have been deleted by then. `None` if there is no valid listing.
     async fn recent_listing(self: &Arc<Self>, tenant: &Tenant) -> Option<IndexSet> {
         let (slot, now_ns) = (self.key_indexes.of(tenant), self.clock.now_ns());
         // The only server of a bucket makes all changes itself.
@@ -172,7 +176,8 @@ impl Engine {
         })
     }
 
-    /// Bytes of rows from which a block is not compacted with others, so that its keys are worth storing at once.
+    /// Size in bytes of rows from which a block counts as full. Such a block is not compacted with others, so
+    /// its keys are worth storing at once.
     fn full_block_bytes(&self) -> u64 {
         self.config.tuning.block_bytes.0 / 2
     }

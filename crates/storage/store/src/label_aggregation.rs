@@ -46,9 +46,10 @@ struct Job {
     tenant: Tenant,
     day: Day,
     conditions: Conditions,
-    /// Selects the groups whose fingerprint, modulo the second number, equals the first number.
+    /// `(number, count)` selects the groups for which `fingerprint % count == number`.
     shard: (u64, u64),
-    /// Times of the rows that are read, and the blocks with them or with rows in [`Day::search_range`].
+    /// The time range of the rows that are read. `blocks` has the blocks with rows in this range or in
+    /// [`Day::search_range`].
     range: TimeRange,
     blocks: Vec<Arc<BlockMeta>>,
     mode: CompactionMode,
@@ -79,7 +80,8 @@ impl Conditions {
         hasher.finish()
     }
 
-    /// Checks that nothing depends on the labels that `series` has and `sum` lacks.
+    /// Checks that `series` may be replaced by `sum`: no access policy or retention rule may depend on the
+    /// labels that the sum lacks, and the series must not be pinned.
     fn check(&self, series: &Labels, sum: &Labels) -> Result<(), Skip> {
         let differs =
             |rule: &RowSelector| rule.matches_stream(series.as_ref()) != rule.matches_stream(sum.as_ref());
@@ -96,7 +98,8 @@ impl Conditions {
 }
 
 impl Job {
-    /// Leaves the processors to queries for as long as the work since `began` has taken.
+    /// In the background, pauses for as long as the work since `began` has taken, to leave CPU time for
+    /// queries.
     async fn pause(&self, began: Instant) {
         if self.mode == CompactionMode::Background {
             tokio::time::sleep(began.elapsed()).await;
@@ -139,7 +142,7 @@ impl Engine {
                     }
                     let Some(blocks) = self.blocks_to_aggregate(tenant, day.range()).await else { break };
                     let hash = conditions.hash(&blocks);
-                    // An import of old data should end first.
+                    // Skip a day that has received rows lately, so that an import of old data can end first.
                     let settled_ns = now_ns.saturating_sub(self.config.compactor.compaction_interval.ns());
                     let is_fresh = blocks.iter().any(|meta| meta.received_max_ns > settled_ns);
                     if finished.get(&day) == Some(&hash) || is_fresh && mode == CompactionMode::Background {
@@ -218,6 +221,8 @@ impl Engine {
             let (blocks, conditions) = (state.blocks(tenant, searched), conditions.clone());
             let job = Arc::new(Job { tenant: tenant.clone(), day, conditions, shard, range, blocks, mode });
             match self.aggregate_shard(&job, now_ns, plan_bytes).await {
+                // The shard needs too much memory, so split it in two: `(0, 1)` becomes `(0, 2)` and `(1,
+                // 2)`.
                 Err(error) if error.kind() == ErrorKind::Limit && count < SHARDS_MAX => {
                     shards.extend([(number, 2 * count), (number + count, 2 * count)]);
                 }
@@ -232,6 +237,8 @@ impl Engine {
         let plan = other_sums::skip_members(self, job, plan::plan(self, job, plan_bytes).await?).await?;
         let output = write::write(self, job, plan).await?;
         if output.replaced > 0 {
+            // The rules, pins or policies may have changed while the sums were written. If so, the result is
+            // not committed.
             let current = self.aggregation_conditions(tenant, now_ns).await;
             let is_same =
                 current.is_some_and(|now| now.of_day(job.day, now_ns).hash(&[]) == job.conditions.hash(&[]));

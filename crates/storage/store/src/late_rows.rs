@@ -1,4 +1,5 @@
-//! Facts about rows that have arrived late, from which rules learn which times they must evaluate again.
+//! Records the time ranges of rows that have arrived late, so that rules can find out which times they must
+//! evaluate again.
 
 use base::unit::SECOND_NS;
 use model::select::LATE_NS_MIN;
@@ -15,7 +16,8 @@ const ARRIVAL_NS_MIN: i64 = SECOND_NS;
 /// Maximum number of ranges for the rows of one stream in one batch.
 const BATCH_RANGES_MAX: usize = 8;
 
-/// Late rows of one arrival. When several are merged, it is the last arrival, and the range has all of their rows.
+/// A time range of late rows, and when they arrived. A merged entry has the latest arrival time, and a range
+/// that covers all rows.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct LateRows {
     pub arrived_ns: i64,
@@ -26,7 +28,8 @@ pub struct LateRows {
 }
 
 impl LateRows {
-    /// The late ones among rows with the times `times_ns`.
+    /// Groups the late rows among `times_ns` into at most `BATCH_RANGES_MAX` ranges. A row joins the nearest
+    /// range if that is close enough, or if no further range is allowed.
     pub(crate) fn among(times_ns: impl Iterator<Item = i64>, arrived_ns: i64) -> Vec<Self> {
         let mut ranges: Vec<Self> = Vec::new();
         for ts_ns in times_ns.filter(|ts_ns| arrived_ns.saturating_sub(*ts_ns) >= LATE_NS_MIN) {
@@ -65,10 +68,16 @@ pub(crate) fn runs_since(list: &[LateRows], since_ns: i64, range: TimeRange) -> 
     list.iter().filter(is_wanted).map(run).collect()
 }
 
-/// Merges entries until `count_max` are left. Readers ask for the newest arrivals, so these stay the most exact.
+/// Merges entries until at most `count_max` are left. Readers ask for the newest arrivals, so these stay the
+/// most exact.
+///
+/// Entries are merged only within one period of arrival: first those whose rows are close together, then all.
+/// If there are still too many, the oldest arrivals are merged into one.
 pub(crate) fn merge_down(list: &mut Vec<LateRows>, count_max: usize) {
     let newest_ns = list.iter().map(|late| late.arrived_ns).max().unwrap_or(0);
-    // The periods grow with their age, and each lies within one of the next size. So no entry comes to cover much more than its age.
+    // An entry's period is its arrival time, rounded down to a multiple of the largest power of two within
+    // its age. Periods thus grow with age and nest within each other, so no entry comes to cover much more
+    // time than its age.
     let period = |late: &LateRows| {
         let age_ns = newest_ns.saturating_sub(late.arrived_ns).max(ARRIVAL_NS_MIN);
         (late.arrived_ns >> age_ns.ilog2()) << age_ns.ilog2()

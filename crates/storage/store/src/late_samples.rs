@@ -1,7 +1,12 @@
 //! Keeps a late sample out of the store if a rewrite has already put something in its place (`docs/internals/design/retention.md#downsampling`).
 //!
-//! Elsewhere a repeated row equals a stored one, and counts once. Downsampling and label aggregation remove that stored row, and
-//! record instead which times of which series their results stand for. Samples at all other times are stored, and rewritten later.
+//! Normally a repeated row equals a stored one, and counts once. Downsampling and label aggregation remove
+//! that stored row. Their results, *segments* and *sums*, record which times of which series they replace.
+//! Late samples at all other times are stored, and rewritten later.
+//!
+//! `without_replaced_samples` returns early unless a downsampled block overlaps the batch. Otherwise it
+//! queries the store for the segments (`read_segments`) and the records of sums (`read_sums`), and filters
+//! the batch (`remove_from`).
 
 use crate::engine::Engine;
 use crate::select;
@@ -26,8 +31,8 @@ struct Substitutes {
     sums: HashMap<(Day, u64), Arc<Record>>,
     /// Disjoint and ascending.
     segments: HashMap<u64, Vec<Segment>>,
-    /// The labels of the sums that lack their record, for each day. Retention beside a pin and delete requests can remove it, and any
-    /// series with these labels and more may then be a member.
+    /// The labels of the sums that lack their record, for each day. A delete request, or retention next to a
+    /// pinned range, can remove the record. Any series with these labels and more may then be a member.
     unrecorded: HashMap<Day, HashSet<Labels>>,
 }
 
@@ -35,12 +40,14 @@ struct Substitutes {
 pub struct ReplacedRows {
     count: u64,
     example: String,
-    /// Whether it is unknown for some of them if they were ever stored.
+    /// Whether some of the samples may never have been stored. They were rejected only because a sum without
+    /// a record may contain them.
     pub may_be_new: bool,
 }
 
 impl ReplacedRows {
-    /// The answer to the sender. `limited` is the reason for which other series of its push were rejected.
+    /// Returns the error for the sender. `limited` is the reason why other series of the same push were
+    /// rejected, if any.
     pub fn error(&self, limited: Option<String>) -> Error {
         let limited = limited.map(|why| format!("new series were rejected: {why}; ")).unwrap_or_default();
         Error::invalid(format!(
@@ -52,7 +59,8 @@ impl ReplacedRows {
 }
 
 impl Engine {
-    /// Returns `batch` without the samples for which a segment or a sum stands, and describes these.
+    /// Returns `batch` without the samples that a segment or a sum already represents, and a description of
+    /// the removed samples.
     ///
     /// # Errors
     /// Errors of a selection, except for an outage of the bucket.
@@ -114,6 +122,8 @@ impl Engine {
 }
 
 impl Substitutes {
+    /// Reads the segments of the `late` series. Other series that look like sums are noted in `unrecorded`,
+    /// until `read_sums` finds their records.
     async fn read_segments(
         &mut self,
         engine: &Arc<Engine>,
@@ -216,7 +226,8 @@ impl Substitutes {
     }
 }
 
-/// Matchers for the `late` series and for their sums, which lack some of their labels.
+/// Returns matchers that select the `late` series and their sums. A sum lacks some labels, so each matcher
+/// except that of the metric name also accepts an absent label.
 fn series_and_sums(late: &[BatchStream<'_>]) -> Result<Vec<Matcher>> {
     let or_absent = |matcher: Matcher| match matcher.op {
         _ if matcher.name == "__name__" => Ok(matcher),

@@ -42,7 +42,8 @@ pub struct KeyIndexes {
 pub struct Maintenance {
     /// Last listing of all objects; `None` before the first.
     pub inventory: Option<Inventory>,
-    /// Number of the catalogue's last entry and the time before the last round, if that left nothing to do.
+    /// Set if the last round left nothing to do: the catalogue's entry number and the time at the start of
+    /// that round.
     pub finished: Option<(u64, i64)>,
 }
 
@@ -85,10 +86,10 @@ pub struct ListedCoverage {
     pub content: OnceCell<Coverage>,
 }
 
-/// The blocks that some indexes lack, for one state of a day.
+/// A cached result: the blocks of one version of a day that are in none of the indexes seen so far.
 struct UnindexedBlocks {
     day: Weak<Day>,
-    /// Indexes that have the other blocks, with their times.
+    /// The indexes that have the day's other blocks, each with its time range.
     indexes: Vec<(Weak<KeyIndex>, (i64, i64))>,
     blocks: Vec<ListedBlock>,
 }
@@ -138,7 +139,8 @@ pub struct KeyIndex {
     pub is_damaged: AtomicBool,
     /// Set when the label summary is damaged. The summary is then written again.
     pub has_damaged_summary: AtomicBool,
-    /// Set when the catalogue of this process has all entries that added its blocks, so that a block that it lacks was removed.
+    /// Set once this process has read all catalogue entries that added the index's blocks. A block that the
+    /// catalogue lacks is then known to be removed.
     pub has_known_blocks: AtomicBool,
 }
 
@@ -204,8 +206,9 @@ impl KeyIndex {
     }
 }
 
-/// Whether a lookup of the rows that run at a time rules out `block` although the index has no such keys of it. Release 0.1.0 wrote
-/// none, and signals whose rows have no duration need none.
+/// Whether the index has no keys for the periods in which the rows of `block` run, and a lookup by running
+/// time would therefore rule the block out. Release 0.1.0 wrote no such keys, and signals whose rows have no
+/// duration need none.
 pub fn lacks_periods(block: &IndexedBlock) -> bool {
     block.missing_classes & (VALUE_KEYS | PERIOD_KEYS) == PERIOD_KEYS
 }
@@ -221,7 +224,8 @@ fn time_span(times_ns: impl Iterator<Item = (i64, i64)>) -> (i64, i64) {
 }
 
 impl TenantIndexes {
-    /// Takes the manifests and the newest coverage among the objects `names`. Those that were read stay in memory.
+    /// Replaces the listing by the manifests and the newest coverage among the objects `names`. Manifests
+    /// that were read already stay in memory.
     pub fn set_listing(&self, mut names: Vec<String>, now_ns: i64) -> IndexSet {
         let (mut listed, mut coverage) = (self.listed.lock(), self.coverage.lock());
         let newest = names.iter().filter(|name| name.ends_with(".coverage")).max();
@@ -274,6 +278,8 @@ impl TenantIndexes {
             .collect()
     }
 
+    /// Returns the blocks of `day` in `range` that are in none of `indexes`. It starts from the cached result
+    /// for the day if that is valid, removes the blocks that `indexes` have, and caches the rest.
     fn unindexed_of_day(
         &self,
         folder: &Arc<str>,
@@ -281,7 +287,8 @@ impl TenantIndexes {
         range: TimeRange,
         indexes: &[Arc<KeyIndex>],
     ) -> Vec<ListedBlock> {
-        // A block that an earlier call has left out has no row in `range`, or is in one of `indexes`.
+        // A cached result is valid if the day is unchanged, and each index that it relies on is either among
+        // `indexes` or outside `range`.
         let is_valid = |known: &Arc<UnindexedBlocks>| {
             let is_given =
                 |known: &Weak<KeyIndex>| indexes.iter().any(|index| Arc::as_ptr(index) == known.as_ptr());

@@ -1,8 +1,12 @@
 //! Keeps a selection from returning both a sum and rows that the sum contains (`docs/internals/design/retention.md#late-samples`).
 //!
-//! A day can be aggregated while copies of its rows wait in a head or in the log of a node that is down, so no check of writes can
-//! keep such rows out. The records of the sums decide, which needs no rule. They are read only for the days on which the indexes
-//! show a possible member beside its sum.
+//! A day can be aggregated while copies of its rows wait in a head, or in the write-ahead log of a node that
+//! is down, so no check at ingest can keep such rows out. Queries hide them instead. They rely on the record
+//! that lists the members of each sum, and not on the aggregation rules.
+//!
+//! `find_sums` looks for possible sums in the indexes of blocks, and `possible_members` for series that have
+//! rows on the same day. Only for these days are the records read. The result, `SummedRows`, is applied to
+//! the scan like a deletion.
 
 use crate::block::{Block, BlockMeta};
 use crate::block_cache::RoundTrips;
@@ -43,7 +47,7 @@ struct SummedRows {
 
 /// Like [`select::select`], but without the rows that one of the selected sums contains.
 pub fn select_once(engine: Arc<Engine>, selection: Selection, deletions: Deletions) -> RunStream {
-    // No rule applies to a younger row.
+    // No aggregation rule applies to rows that are less than a day old.
     let is_old = || selection.range.start_ns <= engine.clock.now_ns().saturating_sub(DAY_NS);
     if !engine.signal.has_floats() || !is_old() {
         return select::select(engine, selection, deletions);
@@ -112,7 +116,8 @@ fn possible_sums(block: &Block, matchers: &[Matcher], range: TimeRange) -> Resul
     Ok(sums)
 }
 
-/// For each day, the fingerprints of the `series` that have rows beside a sum with a part of their labels.
+/// Returns, for each day, the fingerprints of the `series` that may be members of a sum: they have rows on
+/// that day, and all labels of the sum and more.
 fn possible_members(sums: &SumDays, series: &[StreamStats]) -> BTreeMap<Day, HashSet<u64>> {
     let mut label_names: HashMap<Option<&str>, BTreeSet<Vec<&[u8]>>> = HashMap::new();
     for sum in sums.keys() {
@@ -210,7 +215,8 @@ impl SummedRows {
             let rows = run.rows.into_plain();
             for text in rows.rows().filter_map(|row| row.metadata.get(RECORD_NAME)) {
                 let Some(record) = Record::decode(text).map(Arc::new) else { continue };
-                // A sum of late series can have the labels of an earlier one, which a further rule has added up.
+                // This series is itself a sum, so it is not hidden. A sum of late series can have the labels
+                // of an earlier sum that a further rule has aggregated.
                 members.remove(&run.stream.fingerprint);
                 self.records.remove(&(day, run.stream.fingerprint));
                 let count = self.records.len();
@@ -227,7 +233,8 @@ impl SummedRows {
         Ok(())
     }
 
-    /// Reports if the scan may have met a sum beside its members that was not yet in the `known` blocks.
+    /// Marks the result as incomplete if a sum was stored during the query, so that the scan may have
+    /// returned it together with its members. `known` are the blocks with records at the start of the query.
     async fn report_new_sums(
         &self,
         engine: &Arc<Engine>,

@@ -133,6 +133,7 @@ pub fn word_starts<'a>(text: &'a str, word: &'a str) -> impl Iterator<Item = usi
     let is_digit = |character: char| character.is_ascii_digit();
     let is_whole = move |start: &usize| {
         let (before, after) = (text.split_at(*start).0, text.split_at(start + word.len()).1);
+        // A dot between digits continues a number: `0.7` is not a whole word in `10.0.0.7`.
         let goes_back = word.starts_with(is_digit)
             && before.strip_suffix('.').is_some_and(|rest| rest.ends_with(is_digit));
         let goes_on = word.ends_with(is_digit)

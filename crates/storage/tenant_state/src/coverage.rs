@@ -53,6 +53,8 @@ impl Erasure {
             labels.set(name, value);
         }
         let all = labels.build();
+        // Reduces one alternative of a regular expression to its literal text, such as `.*alice\.b.*` to
+        // `alice.b`.
         let covers_alternative = |name: &str, alternative: &str| {
             let literal = alternative.replace(".*", "").replace('\\', "");
             let literal = literal.trim_matches(['(', ')', '^', '$']);

@@ -162,8 +162,8 @@ impl Erasures {
         self.0.iter().filter(is_recent).map(|erasure| &*erasure.values)
     }
 
-    /// Returns the names of the `labels` that a delete request names, either alone or as a necessary part of
-    /// its conditions.
+    /// Returns the names of the `labels` whose values a delete request removes. This is the case if the
+    /// request covers that label by itself, or if it no longer covers the labels without it.
     pub(crate) fn deleted_labels<'a>(&self, labels: &'a Labels) -> Vec<&'a str> {
         let mut names = Vec::new();
         for values in self.named_values().filter(|values| values.covers_labels(labels.as_ref())) {

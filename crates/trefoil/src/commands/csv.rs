@@ -32,7 +32,8 @@ impl LabelColumns {
         Self(sets.flat_map(Labels::iter).map(|(name, _)| name.to_owned()).collect())
     }
 
-    /// The titles. A name that is `taken` gets the suffix that LogQL gives to a repeated label.
+    /// Returns the column titles. A name that is `taken` gets the suffix `_extracted`, as a repeated label
+    /// does in LogQL, as often as needed to make it unique.
     pub fn titles(&self, taken: &[&str]) -> Vec<String> {
         let title = |name: &String| {
             let mut title = name.clone();

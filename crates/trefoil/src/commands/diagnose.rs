@@ -80,6 +80,8 @@ fn report(answer: &Value, colors: Colors) -> String {
     if !missing.is_empty() && findings.is_empty() && !items(&answer["services"]).is_empty() {
         paragraphs.push(format!("Not examined: {}.", missing.join("; ")));
     }
+    // A finding that is part of another listed finding is printed below that one, and gets no number of its
+    // own.
     let is_part = |part: &Value, whole: &Value| part["partOf"].is_string() && part["partOf"] == whole["id"];
     let incidents = findings.iter().filter(|one| !findings.iter().any(|whole| is_part(one, whole)));
     for (section, heading) in SECTIONS {

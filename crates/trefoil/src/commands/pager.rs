@@ -120,6 +120,10 @@ impl Pager {
     }
 
     /// Adds a page and returns its new lines in order.
+    ///
+    /// After a full page, the next request begins at its last timestamp, and after a shorter page at the end
+    /// of the requested range. If a full page has nothing new, the page size is doubled. If even the largest
+    /// page has only one timestamp, that timestamp is skipped, and `require_complete` reports it.
     pub fn add_page(&mut self, mut lines: Vec<Line>) -> Vec<Line> {
         let is_full = lines.len() >= self.limit();
         lines.sort_by_key(|line| if self.is_forward { line.ts_ns } else { -line.ts_ns });

@@ -128,7 +128,7 @@ async fn lines(client: &Client, options: &QueryOptions, (start_ns, end_ns): (i64
     pager.require_complete()
 }
 
-/// Prints the lines of a query whose pages could not be joined, in the order of the response.
+/// Prints the lines of a query that cannot be paged, in the order of the response.
 async fn lines_in_one_request(client: &Client, options: &QueryOptions, range_ns: (i64, i64)) -> Result<()> {
     let data = whole_result::fetch(client, options, range_ns, count_lines).await?;
     let lines = parse_lines(&data)?;
@@ -274,7 +274,8 @@ fn seconds_text(ns: i64) -> String {
 /// that no part is empty and no point is lost if the server aligns the steps.
 fn parts(language: Language, (start_ns, end_ns): (i64, i64), step_ns: i64) -> Vec<(i64, i64)> {
     let length_max_ns = match language {
-        // Loki's API accepts a single time, which keeps the requests short even if a step is not.
+        // Loki's API accepts a range that is a single time, so with a longer step each point gets its own
+        // request.
         Language::Logql if step_ns > REQUEST_RANGE_NS => {
             let times = (0..=(end_ns - start_ns) / step_ns).map(|step| start_ns + step * step_ns);
             return times.map(|at_ns| (at_ns, at_ns)).collect();
@@ -304,7 +305,8 @@ fn read_series(language: Language, response: &Value, time_ns: i64) -> Vec<Result
     }
 }
 
-/// Explains a word that names no metric: it was probably meant to be searched in lines.
+/// Fails with a hint if the query is a single word that names no metric, because it was probably meant as a
+/// search in logs.
 fn check_word(lang: Option<Language>, query: &str, series: &[ResultSeries]) -> Result<()> {
     if lang.is_some() || !series.is_empty() || !language::is_word(query) {
         return Ok(());

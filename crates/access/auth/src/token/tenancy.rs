@@ -58,7 +58,8 @@ struct State {
     of_tokens: BTreeSet<Tenant>,
     /// The union of `configured` and `of_tokens`.
     named: BTreeSet<Tenant>,
-    /// The first tenant that was the only tenant of this process.
+    /// The first tenant that this process served while it was single-tenant. Once set, it changes only during
+    /// startup.
     first: Option<Tenant>,
     /// The main tenant of a previous run. It is used while `first` is `None`.
     former: Option<Tenant>,
@@ -126,8 +127,10 @@ impl Tenancy {
         self.0.read().has_several()
     }
 
-    /// Whether the data of `tenant` may be sent to a destination that cannot tell tenants apart. Of the tenants that clients
-    /// write to, only the one that the process first served alone qualifies, or the former one if it starts with several.
+    /// Whether the data of `tenant` may be sent to a destination that cannot tell tenants apart.
+    ///
+    /// Only one of the tenants that clients write to qualifies: the first one that this process served while
+    /// it was single-tenant. If there is no such tenant, the main tenant of the previous run qualifies.
     /// `fake` also qualifies as long as only the server itself writes to it.
     pub fn is_main_tenant(&self, tenant: &Tenant) -> bool {
         let (state, fake) = (self.0.read(), Tenant::single());
@@ -135,7 +138,8 @@ impl Tenancy {
             || (*tenant == fake && !state.named.contains(&fake))
     }
 
-    /// The tenant that this process first served alone, once it has read all tokens.
+    /// The first tenant that this process served while it was single-tenant. `None` until all tokens have
+    /// been read.
     pub fn first_tenant(&self) -> Option<Tenant> {
         let state = self.0.read();
         state.first.clone().filter(|_| state.has_started)
@@ -168,7 +172,8 @@ impl Tenancy {
     /// Checks the `request` for a new token. Returns a warning for its creator if it gives the server its second tenant.
     ///
     /// # Errors
-    /// [`base::ErrorKind::Invalid`] if it does, and `config` has a setting that needs a single tenant.
+    /// [`base::ErrorKind::Invalid`] if the token would add a second tenant while `config` has a setting that
+    /// needs a single tenant.
     pub fn check_new_token(&self, config: &Config, request: &TokenRequest) -> Result<Option<String>> {
         let tenants = written_tenants(&request.tenants, request.permissions);
         let state = self.0.read();
@@ -211,6 +216,7 @@ impl Tenancy {
         self.change(|state| state.of_tokens = tokens.keys().take(2).cloned().chain(fake).collect());
     }
 
+    /// Applies `change`, recomputes `named` and `first`, and logs a switch between one tenant and several.
     fn change(&self, change: impl FnOnce(&mut State)) {
         let mut state = self.0.write();
         let had_several = state.has_several();

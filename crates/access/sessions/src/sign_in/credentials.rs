@@ -165,7 +165,8 @@ impl SignIn {
         Ok(NewCredential { secret, credential: Arc::new(credential) })
     }
 
-    /// Adds `new` within the limits of its `owner`.
+    /// Adds the credential `new` of `owner` to `edits`, and removes expired credentials. If the owner is at
+    /// the limit, a new session replaces their oldest session, whereas a new personal token is rejected.
     pub(super) fn add_credential(
         &self,
         entries: &Entries,
@@ -183,6 +184,8 @@ impl SignIn {
                 "there are {CREDENTIALS_MAX} sessions and personal tokens, which is the limit; shorten trefoil.sign_in.session_lifetime"
             )));
         }
+        // The limits per person count only the owner's credentials of the same kind as `new`: sessions or
+        // tokens.
         let accounts = BTreeSet::from_iter(entries.accounts_of(owner));
         valid.retain(|old| accounts.contains(&*old.account) && old.token.is_some() == new.token.is_some());
         if new.token.is_some() && valid.len() >= TOKENS_MAX {
@@ -223,8 +226,8 @@ impl SignIn {
     /// The bucket does not answer.
     pub async fn sign_out(&self, proof: &Proof, client: &str) -> Result<()> {
         let Proof::Credential(id) = proof else { return Ok(()) };
-        // Anybody can send an unknown secret. Reads are rate-limited and changes are not, so check by a read that the credential
-        // exists.
+        // Anybody can send an unknown secret. Reads of the store are rate-limited but changes are not, so
+        // first check with a read that the credential exists.
         if !self.store.entries().has(id) {
             self.store.read_again().await?;
         }
@@ -306,6 +309,7 @@ impl SignIn {
             Ok(())
         };
         self.store.change(&narrow).await?;
+        // Only the tokens that name no other tenant still name `tenant` now.
         let names_tenant = |credential: &Credential, _: &Person| {
             credential.token.as_ref().is_some_and(|token| token.tenants.contains(tenant))
         };
@@ -313,7 +317,8 @@ impl SignIn {
     }
 }
 
-/// Makes sure that the account of a new token is stored, and that the session which asks for it has not just ended at another node.
+/// Ensures that the account of a new token is stored, and that the session which requests the token has not
+/// just been ended on another node.
 pub(super) fn keep_owner(
     entries: &Entries,
     edits: &mut Edits,

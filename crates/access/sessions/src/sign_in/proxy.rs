@@ -12,16 +12,18 @@ use std::collections::HashMap;
 use std::net::IpAddr;
 use std::sync::Arc;
 
-/// Time after which the visit of a person is audited again, and confirms their personal tokens again.
+/// Interval after which a person's next request is audited as a sign-in again, and their stored account,
+/// which their personal tokens depend on, is confirmed again.
 const VISIT_NS: i64 = HOUR_NS;
 
-/// Shortest time between two updates of a person's stored groups.
+/// Minimum interval between two checks of a person's stored account, unless the proxy reports different
+/// groups.
 const UPDATE_INTERVAL_NS: i64 = 10 * SECOND_NS;
 
 /// Maximum number of people that are remembered. The map is cleared when it grows beyond this.
 const VISITORS_MAX: usize = 5_000;
 
-/// The people whom the proxy has named to this node, by their subject.
+/// The people whom this node has seen in the proxy's headers, keyed by subject.
 #[derive(Default)]
 pub(super) struct Visitors(Mutex<HashMap<String, Visit>>);
 

@@ -1,7 +1,12 @@
-//! Queries the provider again about the people who send requests, so that a removal or a lost group takes effect within a minute.
+//! Re-checks active users with the identity provider, so that a removed user or a lost group takes effect
+//! within a minute.
 //!
-//! A node works in rounds: it stores a lease on all accounts that are due, queries the provider, and stores the answers. A round is a task
-//! of its own, because a client that hangs up must not lose a rotated refresh token.
+//! `keep_confirmed` looks at the age of the provider's last answer about an account. From 40 s it starts a
+//! renewal round, and from 50 s the request also waits for the result.
+//!
+//! A round (`run_round`) selects the accounts that are due (`due_accounts`), stores a lease on them so that
+//! no other node uses their refresh tokens, queries the provider (`renew`), and stores the answers. It runs
+//! as a separate task, because a client that disconnects must not cause the loss of a rotated refresh token.
 
 use super::SignIn;
 use crate::providers::{Failure, Profile};
@@ -120,6 +125,7 @@ impl SignIn {
         }
     }
 
+    /// Leases the accounts that are due, queries the provider about them, and stores the answers.
     async fn run_round(&self) -> Result<()> {
         let due = self.due_accounts(&self.store.entries());
         if due.iter().all(|account| age_ns(account, self.clock.now_ns()) < START_AGE_NS) {
@@ -131,6 +137,8 @@ impl SignIn {
             entries.account(id).filter(|account| account.lease == lease).cloned()
         };
         let take = |entries: &Entries, edits: &mut Edits| {
+            // Lease only the accounts that have not changed since `due` was computed, for example by another
+            // node's lease.
             for account in due.iter().filter(|account| entries.account(&account.id) == Some(account)) {
                 edits.set(Entry::Account(Arc::new(Account { lease: lease.clone(), ..(**account).clone() })));
             }
@@ -151,6 +159,8 @@ impl SignIn {
             let (renamed, others): (Vec<_>, Vec<_>) = answers.partition(|(old, new)| old.id != new.id);
             for (_, account) in others {
                 edits.set(Entry::Account(account.clone()));
+                // A rejected person loses their sessions and approved device requests. Their personal tokens
+                // stay stored.
                 if matches!(account.status, Status::Rejected(_)) {
                     let is_token = |id: &str| {
                         entries.credential(id).is_some_and(|credential| credential.token.is_some())
@@ -235,6 +245,9 @@ impl SignIn {
         Arc::new(Account { grant, status, checked_ns: self.clock.now_ns(), lease: None, ..old.clone() })
     }
 
+    /// Fetches the current profile of `account` from LDAP or the OpenID provider. `stored_grant` is updated
+    /// even if the renewal fails or times out, because the provider may already have rotated the refresh
+    /// token.
     async fn ask_provider(
         &self,
         account: &Account,
@@ -319,6 +332,8 @@ fn is_renewable(account: &Account) -> bool {
         && !matches!(account.status, Status::Rejected(_))
 }
 
+/// The age of the provider's last answer about `account`. An answer dated more than `SKEW_NS_MAX` in the
+/// future gets the age `WAIT_AGE_NS`, which forces a renewal.
 fn age_ns(account: &Account, now_ns: i64) -> i64 {
     let age_ns = now_ns.saturating_sub(account.checked_ns);
     if age_ns < -SKEW_NS_MAX { WAIT_AGE_NS } else { age_ns }

@@ -1,4 +1,5 @@
-//! The findings of the diagnosis about the service of an alert.
+//! Runs the diagnosis for an alert, and selects the findings about the alert's service. They supply a
+//! sentence that explains the alert, and the other services that cause it.
 
 use super::graph::ServiceGraph;
 use super::namesakes::Services;
@@ -17,18 +18,19 @@ use tokio::time::{Instant, timeout_at};
 /// Time before an alert that is diagnosed. The reader adds a baseline before it.
 const RANGE_NS: i64 = super::WINDOW_NS;
 
-/// Approximate memory of a finding with its chart and evidence, and of the names and places of a service.
+/// Approximate memory use of one finding with its chart and evidence, and of the names and locations of one
+/// service.
 const FINDING_BYTES: usize = 8 << 10;
 const SERVICE_BYTES: usize = 512;
 
-/// Kinds of findings that say that a service is itself the cause of its failure.
+/// Kinds of findings which show that a service is itself the cause of its failure.
 const OWN_FAILURES: [Kind; 3] = [Kind::Errors, Kind::OomKills, Kind::Restarts];
 
 /// The ongoing findings of a diagnosis, the most important first.
 #[derive(Clone, Debug, Default)]
 pub struct OngoingFindings {
     findings: Arc<[Finding]>,
-    /// The services behind the names in them.
+    /// Resolves the service names in `findings`.
     services: Arc<Services>,
 }
 
@@ -41,7 +43,7 @@ impl Analyzer {
     ) -> OngoingFindings {
         let (Evaluation { engines, scope, .. }, now_ns) = (evaluation, evaluation.data_ns);
         let range = TimeRange::new(now_ns - RANGE_NS, now_ns);
-        // A failure is shared too, so that the waiting rules do not repeat it one after the other.
+        // A failed diagnosis is shared as an empty result, so that the waiting rules do not each repeat it.
         let compute: BoxFuture<'_, base::Result<_>> = Box::pin(async {
             let Diagnosis { report, services, .. } =
                 found("diagnosis", timeout_at(deadline, self.diagnose(engines, scope, range)).await);
@@ -55,7 +57,7 @@ impl Analyzer {
             let (tenants, memory) = (scope.tenants.clone(), engines.budget(&engines.limits(scope)));
             let parameters = format!("rules of {}", evaluation.group.key.tenant);
             let question = Question { tenants, parameters, range, now_ns, memory, is_of_rules: true };
-            // The reads of rules fail if data is missing.
+            // `is_complete` is always true, because a rule's read fails if data is missing.
             let access = CacheAccess { cache, view: view.into(), is_complete: Arc::new(|| true) };
             access.share(question, compute).await
         };
@@ -128,12 +130,17 @@ impl OngoingFindings {
             .is_some_and(|(finding, own)| finding.service == own && finding.kind == Kind::Errors)
     }
 
-    /// Returns the services that make `service` fail, nearest first: the cause of the findings that affect
-    /// it, and the services on the way there. Each must also explain its failed requests in `graph`, or other
-    /// failures would be lost.
+    /// Returns the services that make `service` fail, nearest first, named as in `graph`.
     ///
-    /// The failed requests alone decide if the diagnosis names none of these services. It needs a baseline
-    /// and some minutes of failures, whereas an alert may fire at once. Services are named as in `graph`.
+    /// The candidates are the direct and indirect callees whose failed requests in `graph` explain those of
+    /// `service`. No other service is returned, or unrelated failures of `service` would be hidden. The
+    /// diagnosis then narrows the candidates:
+    ///
+    /// - If it finds errors, OOM kills or restarts in `service` itself, there is no other cause.
+    /// - If some candidates share a finding with `service`, as its cause or as affected services, only those
+    ///   are kept.
+    /// - Otherwise all candidates are kept. The diagnosis needs a baseline and some minutes of failures,
+    ///   whereas an alert may fire at once.
     pub fn causes_of(&self, service: &Service, graph: &ServiceGraph) -> Vec<String> {
         let Some(caller) = service.name_among(graph.services()) else { return Vec::new() };
         let mut callees = graph.failing_callees(caller);

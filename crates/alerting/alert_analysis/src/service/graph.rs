@@ -1,4 +1,5 @@
-//! Requests between services in the last minutes, from the metrics that are made of spans.
+//! The service map of the last five minutes, read from the `traces_service_graph_request_*` metrics. It is
+//! used to find the callees whose failures explain those of a service.
 
 use super::identity::sightings;
 use super::namesakes::{Services, edge_end, place_label_names};
@@ -8,17 +9,17 @@ use rules::engines::{Engines, Scope};
 use rules::expression::{Ambiguous, Expression};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-/// Minutes that are looked at.
+/// Length of the time window that is queried.
 const WINDOW_MINUTES: u32 = 5;
 
-/// Failed requests that show that a service does not fail by chance.
+/// Minimum number of failed requests. Fewer failures are treated as chance.
 const FAILURES_MIN: f64 = 3.0;
 
 /// A service's failures are blamed on another service if at least this share of them are failed requests to
 /// that service.
 const EXPLAINED_SHARE_MIN: f64 = 0.5;
 
-/// The ends of an edge.
+/// The labels that name the services at the two ends of an edge.
 const SIDES: [&str; 2] = ["client", "server"];
 
 /// A failing service is blamed on at most this many other services.
@@ -31,12 +32,12 @@ struct Requests {
     failed: f64,
 }
 
-/// Requests between services, which it knows by their display names.
+/// Request counts between services, which are identified by their display names.
 #[derive(Clone, Debug, Default)]
 pub struct ServiceGraph {
     /// By client, then by server. A request that begins a trace has the client `user`.
     calls: BTreeMap<String, BTreeMap<String, Requests>>,
-    /// The services at the ends of edges with failures. The others explain nothing.
+    /// The services at either end of an edge with failed requests. Other services cannot explain a failure.
     services: Services,
 }
 
@@ -76,7 +77,8 @@ impl ServiceGraph {
         &self.services
     }
 
-    /// Whether `name` stands for one service. Edges without labels for the place mix all services of a name.
+    /// Whether `name` identifies exactly one service. An edge without location labels mixes the requests of
+    /// all services that have the same name.
     fn is_single(&self, name: &str) -> bool {
         let ServiceId { name, place } = self.services.identity(name);
         self.services.namesakes(&name).is_none_or(|namesakes| namesakes.services().any(|own| *own == place))

@@ -1,5 +1,9 @@
-//! Narrows evidence by the labels that an alert shares with the data. Any label may be the one that tells teams apart, so data with
-//! another value of it is left out. Data without the label stays.
+//! Restricts the evidence for an alert to the data that agrees with the alert's labels. Any label may be the
+//! one that separates teams, so data with a different value is left out, and data without the label is kept.
+//! For an alert with `team="a"`, logs with `team="b"` are left out, and logs without `team` stay.
+//!
+//! `SharedLabels::new` collects the labels, and `SharedLabels::narrowing` turns them into matchers for each
+//! signal.
 
 use super::Service;
 use crate::narrowed::narrowed;
@@ -14,11 +18,12 @@ use rules::failure::name_labels;
 use rules::sources::sources;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Labels that say what has happened, and not to whom.
+/// Labels that describe the event rather than its source. They never narrow the evidence.
 const EVENT_LABELS: [&str; 7] =
     ["alertname", "severity", "level", "detected_level", "stream", "reason", "error_id"];
 
-/// Last words of the labels by which the metrics of one service divide its requests. A finding adds up all their values.
+/// The last words of label names that split one service's request metrics, such as `code` in `status_code`. A
+/// finding sums over all values of these labels.
 const REQUEST_WORDS: [&str; 11] =
     ["code", "status", "outcome", "method", "route", "path", "handler", "uri", "kind", "le", "quantile"];
 
@@ -31,16 +36,18 @@ fn depends_on_collector(label: &str) -> bool {
     label == "instance" || name_labels().any(|name| name == label)
 }
 
-/// The labels of an alert, by their names in logs.
+/// The labels of an alert, with their names spelt as in logs.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct SharedLabels(BTreeMap<String, String>);
 
-/// The conditions under which data agrees with an alert. Each accepts one value, and a missing label.
+/// The matchers that data must satisfy to agree with an alert. Each accepts the alert's value or a missing
+/// label.
 #[derive(Clone, Debug)]
 pub(crate) struct Narrowing(PerSignal<Vec<Matcher>>);
 
 impl SharedLabels {
-    /// The `labels` of an alert, and those for which all selectors of its `expression` demand the same value.
+    /// Collects the `labels` of an alert, plus the equality matchers that all selectors of its `expression`
+    /// have in common. The alert's own labels take precedence.
     pub(crate) fn new(labels: &Labels, expression: Option<&Expression>) -> Self {
         let sources = expression.map(sources).unwrap_or_default();
         let is_demanded = |one: &&Matcher| {
@@ -59,7 +66,9 @@ impl SharedLabels {
         Self(values)
     }
 
-    /// The conditions for the data in `range`. `streams` selects that data, as far as it is known.
+    /// Builds the matchers for each signal. The streams that `streams` selects in `range` show how each label
+    /// is spelt in storage, and which values it has. For a signal without such a selector, only the usual
+    /// spellings are used.
     pub(crate) async fn narrowing(
         &self,
         engines: &Engines,
@@ -75,11 +84,15 @@ impl SharedLabels {
             };
             let pairs = BTreeSet::from_iter(known.iter().flat_map(|stats| stats.stream.labels.iter()));
             for (name, value) in &self.0 {
-                // Attributes of spans have dots and types, which only their streams show.
+                // Stored names of span attributes contain dots and a type, so they must be looked up in the
+                // streams.
                 let is_same =
                     |(stored, text): &&(&str, &str)| label_name(&Value::from_label(stored, text).0) == *name;
                 let (spellings, values): (BTreeSet<&str>, BTreeSet<&str>) =
                     pairs.iter().filter(is_same).copied().unzip();
+                // A label such as `instance` narrows the data only if the streams have several values for it,
+                // including the alert's. Otherwise their collector may simply name the same process
+                // differently.
                 if depends_on_collector(name) && (values.len() < 2 || !values.contains(value.as_str())) {
                     continue;
                 }
@@ -92,7 +105,8 @@ impl SharedLabels {
         Ok(Narrowing(conditions))
     }
 
-    /// Returns a label in which a series that the PromQL `queries` read in `range` contradicts the alert.
+    /// Returns the name of a label whose value in the alert differs from that in a series which the PromQL
+    /// `queries` read in `range`. Labels that depend on the collector or that split requests are ignored.
     pub(crate) async fn contradicted_by_series(
         &self,
         engines: &Engines,
@@ -121,17 +135,19 @@ impl SharedLabels {
 }
 
 impl Narrowing {
-    /// The engines that read only the data that agrees with the alert, also in the structured metadata of logs.
+    /// Returns engines that read only the data that agrees with the alert. The matchers also apply to the
+    /// structured metadata of logs.
     pub fn engines(&self, engines: &Engines) -> Engines {
         narrowed(engines, &self.0, &self.0.logs)
     }
 
-    /// The same conditions as stages of LogQL, for links.
+    /// The matchers for logs as LogQL label filter stages, for use in links.
     pub fn stages(&self) -> String {
         self.0.logs.iter().map(|one| format!(" | {one}")).collect()
     }
 
-    /// Returns a label in which logs or spans of `service` in `range` contradict the alert.
+    /// Returns the name of a label whose value in the alert differs from that in a log line or span of
+    /// `service` in `range`.
     pub async fn contradicted_label(
         &self,
         engines: &Engines,
@@ -143,6 +159,7 @@ impl Narrowing {
             let condition = self.0[signal].iter().find(|one| !one.matches_labels(labels.as_ref()))?;
             Some(condition.name.clone())
         };
+        // Search for a single log line that fails any of the matchers.
         if !self.0.logs.is_empty() {
             let opposites = Vec::from_iter(
                 self.0

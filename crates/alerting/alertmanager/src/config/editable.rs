@@ -1,5 +1,9 @@
-//! The text of a configuration for reading and editing: the original text with placeholders for its secrets.
-//! The secrets are put back when the text is saved.
+//! Hides the secrets in the text of a configuration, so that users can read and edit it.
+//!
+//! `EditableText::new` replaces each secret with a numbered placeholder, and `EditableText::restore` puts the
+//! secrets back when the text is saved. The replacement is made in the original text (`in_place`), which
+//! preserves its layout, and is then verified (`stands_for`). If that fails, the document is serialised again
+//! and the replacement is repeated. If that fails too, the text is empty.
 
 use super::masked::{ConfigValue, values};
 use crate::secrets::PLACEHOLDER;
@@ -7,7 +11,8 @@ use base::{Error, Result};
 use config::{Secret, yaml};
 use std::ops::Range;
 
-/// Maximum number of bytes that secrets add to a text. A placeholder of a long one can be copied many times.
+/// Maximum number of bytes that restoring secrets may add to a text. Without it, many copies of a long
+/// secret's placeholder could make the text huge.
 const RESTORED_BYTES_MAX: usize = 16 << 20;
 
 /// Configuration whose secrets have placeholders.
@@ -23,8 +28,9 @@ impl EditableText {
     /// Replaces the secrets in `text`, which must be a valid configuration, with placeholders. Comments can contain secrets in
     /// any form, so they are removed unless `keeps_comments` is set, which is only for clients that may see secrets.
     pub fn new(text: &str, keeps_comments: bool) -> Self {
-        // A value that comes from a YAML merge key and is then overridden is never deserialized. Its type cannot show whether it
-        // is a secret, so it must be left out.
+        // A value that comes from a YAML merge key (`<<`) and is then overridden is never deserialised, so no
+        // type marks it as a secret. Such a text therefore takes the fallback below, which drops that value,
+        // unless the client may see secrets.
         let editable = (keeps_comments || !text.contains("<<")).then(|| Self::in_place(text, keeps_comments));
         let editable = editable.flatten().filter(|editable| editable.stands_for(text));
         editable.unwrap_or_else(|| {
@@ -35,6 +41,8 @@ impl EditableText {
         })
     }
 
+    /// Replaces the secrets in `text` with placeholders, and removes the comments or hides the secrets in
+    /// them. Everything else stays as written.
     fn in_place(text: &str, keeps_comments: bool) -> Option<Self> {
         let (text, scalars) = values(text)?;
         // Byte ranges to replace: with a placeholder if the flag is true, otherwise with nothing.
@@ -75,7 +83,7 @@ impl EditableText {
     /// Puts the secrets into `edited`, a changed version of the text. Placeholders can be moved and copied.
     ///
     /// # Errors
-    /// [`base::ErrorKind::Invalid`] for a placeholder that is not of this text.
+    /// [`base::ErrorKind::Invalid`] for a placeholder that does not belong to this text.
     pub fn restore(&self, edited: &str) -> Result<String> {
         let (mut restored, mut rest) = (String::with_capacity(edited.len()), edited);
         while let Some(at) = rest.find(PLACEHOLDER) {
@@ -89,7 +97,8 @@ impl EditableText {
                     "{placeholder}> matches no secret of the stored configuration; write the value itself"
                 )));
             };
-            // The secret has its own quotation marks where it needs some.
+            // Drop quotation marks around the placeholder, because the stored secret includes its own if it
+            // needs them.
             let quote =
                 before.chars().next_back().filter(|c| matches!(c, '"' | '\'') && after.starts_with(*c));
             if restored.len() > RESTORED_BYTES_MAX + edited.len() {
@@ -125,6 +134,8 @@ fn comments(text: &str, scalars: &[ConfigValue]) -> Vec<Range<usize>> {
         let start = at + found;
         let before = scalars.partition_point(|range| range.start <= start);
         let scalar = before.checked_sub(1).map(|at| &scalars[at]).filter(|range| range.contains(&start));
+        // Continue after the scalar or comment that contains this `#`. Outside a scalar, `#` starts a comment
+        // only after whitespace or at the start of the text.
         at = match scalar {
             Some(scalar) => scalar.end,
             None if text[..start].chars().next_back().is_none_or(char::is_whitespace) => {

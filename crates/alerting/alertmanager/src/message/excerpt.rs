@@ -1,4 +1,5 @@
-//! The part of a large group that a notification lists. Formatting takes many times the memory of the alerts themselves.
+//! Limits how many alerts of a large group a notification lists, because formatting takes many times the
+//! memory of the alerts themselves. The remaining alerts are summarised in `OmittedAlerts`.
 
 use super::Message;
 use crate::alert::Alert;
@@ -9,7 +10,8 @@ use std::cmp::{Ordering, Reverse};
 const ALERTS_MAX: usize = 10_000;
 const TEXT_BYTES_MAX: usize = 4 << 20;
 
-/// Memory for formatting: that of any notification, of each alert as a value of templates or JSON, and of each byte in it.
+/// Estimated memory for formatting: a fixed amount per notification, an amount per alert for its template or
+/// JSON value, and a factor per byte of alert text.
 const BASE_BYTES: usize = 1 << 20;
 const ALERT_BYTES: usize = 2500;
 const BYTES_PER_TEXT_BYTE: usize = 8;
@@ -26,7 +28,8 @@ pub struct OmittedAlerts {
 }
 
 impl Message {
-    /// The message with as many alerts as a notification lists. Resolved ones count only `with_resolved`.
+    /// Returns a copy with only as many alerts as a notification may list, sorted as in Alertmanager.
+    /// Resolved alerts are dropped unless `with_resolved` is set.
     pub fn excerpt(&self, with_resolved: bool) -> Self {
         let mut excerpt = self.shortened(with_resolved, self.listed(with_resolved).0);
         excerpt.alerts.sort_by(|one, other| order(&one.labels, &other.labels));
@@ -38,7 +41,8 @@ impl Message {
         self.shortened(true, count)
     }
 
-    /// Lets the omitted alerts have the annotation `name` of the listed ones, so that it is a common one.
+    /// Copies the annotation `name` from the first listed alert to the summary of the omitted alerts, so that
+    /// it counts as a common annotation.
     pub fn extend_annotation_to_omitted(&mut self, name: &str) {
         let value = self.alerts.first().and_then(|alert| alert.annotations.get(name));
         if let (Some(omitted), Some(value)) = (&mut self.omitted, value) {
@@ -79,6 +83,8 @@ impl Message {
         (count, bytes)
     }
 
+    /// Returns a copy that lists the first `count` wanted alerts. The rest are added to the summary of any
+    /// alerts that were omitted before.
     fn shortened(&self, with_resolved: bool, count: usize) -> Self {
         let (rest, before) = (self.wanted(with_resolved).skip(count), self.omitted.as_ref());
         let omitted = OmittedAlerts {

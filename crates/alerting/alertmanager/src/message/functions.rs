@@ -1,4 +1,8 @@
-//! Functions that templates of notifications can call, with the rules of Alertmanager.
+//! The functions that notification templates can call. They behave as in Alertmanager.
+//!
+//! Each entry of `FUNCTIONS` gives the name, the types of the fixed parameters, the type of the variadic
+//! parameter if there is one, and the implementation. In notification templates, `context.line` holds the
+//! name of the receiver's `Markup`.
 
 use super::Markup;
 use super::html::{TRUSTED_HTML, TRUSTED_URL, trusted};
@@ -13,7 +17,7 @@ use template::{BUILTIN_FUNCTIONS, Context, Function, TEXT_BYTES_MAX, Value, func
 
 const TEXT: &[template::Type] = &[Text];
 
-/// Functions of Alertmanager, `plainText` and `shortLink`.
+/// Alertmanager's template functions, plus `plainText` and `shortLink`.
 pub const FUNCTIONS: &[Function] = &[
     function("toUpper", TEXT, None, |_, args| Ok(Value::text(upper(text(args, 0))))),
     function("toLower", TEXT, None, |_, args| Ok(Value::text(lower(text(args, 0))))),
@@ -110,13 +114,14 @@ pub const FUNCTIONS: &[Function] = &[
     }),
 ];
 
-/// The time in the second argument, whose layout is the first.
+/// Parses the second argument as a time, with the first argument as its Go layout.
 fn parsed_time<'a>(args: &[Value<'a>]) -> Option<Value<'a>> {
     let time = template::parse_time(text(args, 0), text(args, 1), &TimeZone::UTC)?;
     Some(Value::Time(time.into()))
 }
 
-/// Gives `text` the type `type_name` if the template writes HTML. Other templates have no use for it.
+/// Marks `text` with the trusted type `type_name` if the template produces HTML. In other templates, `text`
+/// is returned unchanged.
 fn trusted_in_html<'a>(context: &Context<'_, 'a>, type_name: &'static str, text: Value<'a>) -> Value<'a> {
     if Markup::named(context.line).is_html() { trusted(type_name, text) } else { text }
 }

@@ -1,13 +1,18 @@
-//! Escaping of the values that an HTML template prints, after the rules of Go's `html/template` for text, attributes and URLs.
+//! Escapes the values that an HTML template prints, following the rules of Go's `html/template` for text,
+//! attributes and URLs.
 //!
-//! The place of a value is found by reading the output so far. All places escape `<`, `>`, `&` and quotes, so a value stays text
-//! even in HTML that this reader misunderstands. Scripts and styles have no rules of their own.
+//! Before a value is printed, a small state machine (`Place::after`) reads the output so far to find the
+//! context. For example, after `<a href="/logs?q=` the value is in the query of a URL, so `a&b` is printed as
+//! `a%26b`.
+//!
+//! Every context escapes `<`, `>`, `&` and quotes, so a value stays text even if the state machine misreads
+//! the HTML. Scripts and styles have no rules of their own.
 
 use std::fmt::Write as _;
 use std::rc::Rc;
 use template::{Escaper, Object, ObjectKind, Value};
 
-/// Go types of texts that are HTML or a part of a URL already.
+/// Go type names that mark a text as already being HTML, or part of a URL.
 pub const TRUSTED_HTML: &str = "template.HTML";
 pub const TRUSTED_URL: &str = "template.URL";
 
@@ -25,7 +30,7 @@ pub fn trusted<'a>(type_name: &'static str, text: Value<'a>) -> Value<'a> {
     Value::Object(Rc::new(Object { type_name, methods: &[], kind: ObjectKind::Other, content: text }))
 }
 
-/// Place in an HTML text.
+/// The parser's context at a position in an HTML text. A `UrlPart` is present in attributes that hold a URL.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 enum Place {
     #[default]
@@ -61,7 +66,7 @@ impl UrlPart {
 
 #[derive(Debug, Default)]
 pub struct HtmlEscaper {
-    /// Length of the output that was read, and the place at its end.
+    /// The number of output bytes that the state machine has read, and its context after them.
     read_bytes: usize,
     place: Place,
 }
@@ -83,6 +88,8 @@ impl Escaper for HtmlEscaper {
             Place::BeforeValue(part) => (true, part),
             Place::Value(quote, part) => (quote.is_none(), part),
         };
+        // Trusted HTML is inside an attribute here. Decode its entities, so that the loop below does not
+        // escape them twice.
         if value.type_name() == TRUSTED_HTML {
             text = ENTITIES.iter().fold(text, |text, (c, entity)| text.replace(entity, &c.to_string()));
         }
@@ -132,8 +139,9 @@ fn ends_with_url_attribute(html: &str) -> bool {
     URL_ATTRIBUTES.iter().any(|known| name.eq_ignore_ascii_case(known))
 }
 
-/// Returns `text` as a `part` of the URL at the end of `html`. In a query, it is the value of one parameter. Elsewhere it may have
-/// the delimiters and escapes of a URL.
+/// Percent-encodes `text` for the given `part` of the URL at the end of `html`. In a query, untrusted text is
+/// encoded as the value of one parameter. Otherwise it keeps URL delimiters and existing escapes. Untrusted
+/// text that would give the URL an unsafe scheme, such as `javascript:`, is replaced with `REJECTED_URL`.
 fn in_url(text: &str, part: UrlPart, is_trusted: bool, html: &str) -> String {
     if let UrlPart::Scheme(start) = part
         && !is_trusted

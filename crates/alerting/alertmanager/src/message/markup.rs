@@ -1,5 +1,5 @@
-//! The markups of services, and how text from data stays text in each. Strangers write parts of log lines and labels, so these must
-//! not become mentions, links with false names or formatting.
+//! Escapes text from data for the markup of each notification service. Parts of log lines and labels come
+//! from untrusted sources, so they must not turn into mentions, disguised links or formatting.
 //!
 //! | text | in HTML | in other markups |
 //! |---|---|---|
@@ -7,16 +7,17 @@
 //! | labels | escaped | escaped by `plainText`, which the built-in templates call |
 //! | other annotations | escaped | as their author has written them, but label values with mentions or links in them are escaped |
 
-/// Shows nothing, but ends a mention or the scheme of a URL.
+/// An invisible character that breaks up a mention or the scheme of a URL.
 const ZERO_WIDTH_SPACE: char = '\u{200b}';
 
 /// Mentions of many people, which some services find even inside a word.
 const GROUP_MENTIONS: [&str; 5] = ["all", "channel", "everyone", "group", "here"];
 
-/// Label values that are searched for in an annotation. With more of them, all of it is escaped.
+/// Maximum number of label values to search for in an annotation. If there are more, the whole annotation is
+/// escaped.
 const SEARCHED_VALUES_MAX: usize = 32;
 
-/// The way in which a service reads a text.
+/// The markup language in which a service interprets a text.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Markup {
     /// The text is shown as it is.
@@ -31,11 +32,11 @@ pub enum Markup {
     Markdown,
     /// Discord's Markdown, which has no entities.
     Discord,
-    /// Dialects of Markdown without reliable escapes. Similar characters replace those that have a meaning.
+    /// Markdown dialects without reliable escapes. Special characters are replaced with Unicode lookalikes.
     WithoutEscapes,
     /// Jira's wiki markup.
     Jira,
-    /// Telegram without a parse mode. It finds mentions all the same.
+    /// Telegram without a parse mode, which still recognises mentions.
     TelegramPlain,
     TelegramHtml,
     TelegramMarkdown,
@@ -79,8 +80,9 @@ impl Markup {
         matches!(self, Self::Html | Self::TelegramHtml)
     }
 
-    /// An annotation as templates see it. A rule inserts `label_values` into it without knowing the receiver, so those that could be a
-    /// mention or a link are escaped here, and the markup of the author stays.
+    /// Prepares an annotation for templates. A rule inserts label values into it without knowing the
+    /// receiver, so the `label_values` that could form a mention or a link are escaped here. The markup that
+    /// the rule's author wrote is kept.
     pub(super) fn of_annotation(self, text: &str, label_values: &[&str]) -> String {
         let values: Vec<_> = label_values
             .iter()
@@ -92,6 +94,7 @@ impl Markup {
         if values.len() > SEARCHED_VALUES_MAX {
             return self.escape(text);
         }
+        // Mark the bytes that belong to one of the values, then escape only the marked runs.
         let mut is_data = vec![false; text.len()];
         for (at, value) in values.into_iter().flat_map(|value| text.match_indices(*value)) {
             is_data[at..at + value.len()].fill(true);
@@ -112,8 +115,8 @@ impl Markup {
         out
     }
 
-    /// Whether `value` is only the mention of one person or group by its id, as in a label that names an owner. Unlike a name, a
-    /// stranger cannot guess an id.
+    /// Whether `value` is exactly one mention of a person or group by id, such as `<@U123>` in a label that
+    /// names an owner. Such a mention is kept, because an outsider can guess a name but not an id.
     fn is_mention_by_id(self, value: &str) -> bool {
         let id =
             ["<!subteam^", "<@&", "<@"].iter().find_map(|start| value.strip_prefix(start)?.strip_suffix('>'));
@@ -121,12 +124,13 @@ impl Markup {
             && id.is_some_and(|id| id.chars().all(|c| c.is_ascii_uppercase() || c.is_ascii_digit()))
     }
 
-    /// `text` in a form that the service shows as text. A URL stays a link, which shows where it leads. HTML
-    /// gets its entities later, when the text is printed.
+    /// Escapes `text` so that the service shows it literally. A URL remains a link, with its target visible.
+    /// HTML entities are added later, when the template prints the text.
     pub(super) fn escape(self, text: &str) -> String {
         let keeps_urls =
             matches!(self, Self::Slack | Self::Markdown | Self::Discord | Self::WithoutEscapes | Self::Jira);
         let mut out = String::with_capacity(text.len());
+        // If the whole text is one URL, percent-encode its unsafe characters, so that the link still works.
         if keeps_urls && is_url(text) && !text.contains(char::is_whitespace) {
             for place in places(text, 0..text.len()) {
                 if place.is_safe_in_url() {
@@ -139,6 +143,8 @@ impl Markup {
             }
             return out;
         }
+        // Otherwise go word by word. A URL is kept only if all its characters are safe, and is escaped like
+        // other text if not.
         let mut start = 0;
         for piece in text.split_inclusive(char::is_whitespace) {
             let word = piece.trim_end();
@@ -167,6 +173,8 @@ impl Markup {
         if self == Self::Slack && c == '&' { out.push_str("&amp;") } else { out.push(c) }
     }
 
+    /// Appends the character of `place`, neutralised as the markup requires: replaced, escaped with a
+    /// backslash, or separated by a zero-width space.
     fn push(self, place: Place<'_>, out: &mut String) {
         if self.needs_break_before(place) {
             out.push(ZERO_WIDTH_SPACE);
@@ -214,7 +222,8 @@ impl Markup {
         }
     }
 
-    /// Headings, lists, quotes and indented code begin only with the first character of a line.
+    /// Whether a zero-width space must precede the character, because it would begin a heading, list, quote
+    /// or indented code. These can begin only at the start of a line.
     fn needs_break_before(self, place: Place<'_>) -> bool {
         let has_blocks =
             matches!(self, Self::Slack | Self::Markdown | Self::Discord | Self::WithoutEscapes | Self::Jira);
@@ -228,16 +237,21 @@ impl Markup {
                 let rest = line.trim_start_matches(|c: char| c.is_ascii_digit()).strip_prefix(['.', ')']);
                 rest.is_some_and(|rest| rest.chars().next().is_none_or(char::is_whitespace))
             }
+            // Jira's `h1.` headings and `bq.` quotes.
             'h' | 'b' => self == Self::Jira && line.get(1..2) == Some("."),
             _ => false,
         }
     }
 
+    /// Whether a zero-width space must follow the character, to break up a mention or an automatic link
+    /// (`://` or `www.`).
     fn needs_break_after(self, place: Place<'_>) -> bool {
         let follows_word = place.before.ends_with(char::is_alphanumeric);
         let has_backslashes = matches!(self, Self::Markdown | Self::Discord | Self::Jira);
         match (self, place.c) {
             (Self::Plain | Self::Html | Self::Tags, _) => false,
+            // An `@` inside a word, as in an email address, is left alone unless a group mention such as
+            // `all` follows.
             (_, '@') => {
                 let is_next = |name: &&str| {
                     place.after.get(..name.len()).is_some_and(|next| next.eq_ignore_ascii_case(name))

@@ -1,7 +1,15 @@
-//! The newest notification of each group and receiver in memory, reduced to what decides on the next one.
+//! The in-memory notification log: the newest notification for each receiver, group and integration, reduced
+//! to the facts from which `NotificationLog::reason` decides whether to send another.
 //!
-//! A notification that was sent cannot be rejected, so the log makes room by forgetting: first groups without firing alerts, which
-//! changes no decision, and then the oldest others, whose receivers may be notified once more.
+//! The same map holds three other kinds of entry, whose keys begin with 0 instead of a receiver's hash:
+//!
+//! - Escalation timers (`ring`): since when each alert of a group has fired unsuppressed.
+//! - On-call timers (`note_on_call`): since when each person has been on call for a schedule.
+//! - Drop times (`note_drop`): when a group last dropped ended alerts without a message.
+//!
+//! A notification that was already sent cannot be rejected, so `put` makes room by evicting entries. It first
+//! evicts those without firing alerts, which changes no decision, and then the oldest of the rest, whose
+//! receivers may be notified again.
 
 use super::alerts::{StoredAlerts, UNSTORED_NS_MAX};
 use super::{KnownAlert, Notification, NotificationKey, Reason, TIMERS, TURN_NS, Timers, UNANSWERED};
@@ -20,17 +28,19 @@ use xxhash_rust::xxh3::xxh3_64;
 /// Memory that the log may take even if the alerts of its tenant have used up theirs.
 const ALLOWANCE_BYTES_MIN: u64 = 4 << 20;
 
-/// Memory of an entry besides its lists, and of a map with few texts.
+/// Memory of an entry without its lists, and of a small `Memory` map without its texts.
 const ENTRY_BYTES: u64 = 288;
 const MAP_BYTES: u64 = 560;
 
 /// Memory of a [`Delegation`] besides its texts, with its place in the index.
 const DELEGATION_BYTES: usize = 160;
 
-/// Stands for the hash of a group in the entry with the people on call for a schedule, who take the place of alerts there.
+/// Replaces the group hash in the key of an on-call entry. Such an entry lists hashes of people's names
+/// instead of alert fingerprints.
 const ON_CALL_GROUP: u64 = 0;
 
-/// Hashes of receiver, group and integration. The key of a group can be as long as the labels of an alert.
+/// Hashes of the receiver, the group and the integration. They are hashed because a group key can be as long
+/// as the labels of an alert.
 type Key = [u64; 3];
 
 fn hash(text: &str) -> u64 {
@@ -41,17 +51,19 @@ fn key_of(key: &NotificationKey) -> Key {
     [hash(&key.receiver), hash(&key.group), hash(&key.integration)]
 }
 
-/// Key of the entry with the alerts that fire unsuppressed in a group. Routes with equal matchers share the key of a group, so the
-/// `receiver` and `ordinal` of the route tell their entries apart.
+/// The key of a group's timer entry, which lists the alerts that fire unsuppressed. Routes with equal
+/// matchers share a group key, so the route's `receiver` and `ordinal` tell their entries apart.
 fn ringing_key(group_hash: u64, receiver: &str, ordinal: u32) -> Key {
     [0, group_hash, hash(receiver).wrapping_add(ordinal.into())]
 }
 
-/// Key of the entry whose time tells when `group` last dropped ended alerts without a message. It is stored as empty timers.
+/// The key of the entry whose time records when `group` last dropped ended alerts without a message. It is
+/// stored as a timer entry without timers.
 fn drop_key(group: &GroupId) -> Key {
     ringing_key(hash(&format!("dropped {group}")), &group.receiver, group.ordinal)
 }
 
+/// Parses a hexadecimal fingerprint. Any other text is hashed.
 fn number(fingerprint: &str) -> u64 {
     u64::from_str_radix(fingerprint, 16).unwrap_or_else(|_| hash(fingerprint))
 }
@@ -67,14 +79,15 @@ fn is_subset(texts: &BTreeSet<String>, known: &[u64]) -> bool {
     numbers(texts).iter().all(|number| known.binary_search(number).is_ok())
 }
 
-/// The receiver of a route, and the one that was notified for it.
+/// Records that a notification for the route's receiver (`via`) went to another `receiver`, such as a person
+/// on call.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 struct Delegation {
     via: String,
     receiver: String,
 }
 
-/// An entry with its key, as it is sent to another holder.
+/// An entry with its key, as it is sent to the other nodes that hold the tenant.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct SharedEntry(Key, Entry);
 
@@ -82,7 +95,7 @@ pub struct SharedEntry(Key, Entry);
 pub struct OpenAlert {
     pub group: Arc<GroupId>,
     pub key: Arc<NotificationKey>,
-    /// The alert's end time is the deadline by which its sender should have repeated it.
+    /// The alert. Its end time is the deadline by which its sender should have repeated it.
     pub alert: Alert,
     /// Whether it comes from a rule of an earlier release, which stored it nowhere else.
     pub has_no_other_record: bool,
@@ -93,17 +106,20 @@ pub struct OpenAlert {
 struct Entry {
     delegation: Option<Box<Delegation>>,
     sent_ns: i64,
-    /// When the receiver took the message. After retries, that is long after `sent_ns`, which is the time of its alerts.
+    /// When the receiver accepted the message. After retries this is much later than `sent_ns`, the time at
+    /// which the message was composed.
     delivered_ns: Option<i64>,
     /// Sorted fingerprints.
     firing: Box<[u64]>,
     resolved: Box<[u64]>,
-    /// Since when each of `firing` has fired without a break, in an entry with a [`ringing_key`].
+    /// For each fingerprint in `firing`, the time since which it has fired continuously. Only timer entries
+    /// (see [`ringing_key`]) have this.
     since_ns: Box<[i64]>,
     memory: Memory,
     incident: String,
     has_own_key: bool,
-    /// Whether the receiver may or may not have got the notification. `firing` then has all alerts that it may know.
+    /// Whether the receiver did not respond, so that it may or may not have the notification. `firing` then
+    /// lists all alerts that it may know.
     is_unanswered: bool,
     #[serde(skip)]
     learned_ns: i64,
@@ -126,7 +142,8 @@ impl Entry {
         Self {
             delegation,
             sent_ns,
-            // Earlier releases would take an entry with `firing` for a success.
+            // An unanswered notification stores its firing alerts in `resolved`, because earlier releases
+            // would take an entry with `firing` for a success.
             firing: numbers(if is_unanswered { &notification.resolved } else { &notification.firing }),
             is_unanswered,
             incident: notification.incident.clone(),
@@ -142,7 +159,8 @@ impl Entry {
         let receiver = self.delegation.as_ref().map_or(&key.receiver, |delegation| &delegation.via);
         let group = Arc::new(GroupId::from_key(receiver, &key.group, &known.first()?.labels)?);
         let listed: BTreeSet<u64> = known.iter().map(|alert| fingerprint(&alert.labels)).collect();
-        // The other fingerprints belong to the erased alerts, which nobody can tell apart any more.
+        // A fingerprint that matches no listed alert belongs to an alert with erased labels. Those alerts
+        // cannot be told apart any more, so they get these fingerprints in order.
         let mut unlisted = self.firing.iter().copied().filter(|fingerprint| !listed.contains(fingerprint));
         let key = Arc::new(key);
         let open = |known: &KnownAlert| {
@@ -159,7 +177,9 @@ impl Entry {
         Some(known.iter().map(open).collect())
     }
 
-    /// Holders start the same timer at slightly different times. With the later one, a reminder that was sent would still seem due.
+    /// Sets timers that differ by less than `TURN_NS` to the earlier value, in both entries. Holders start
+    /// the same timer at slightly different times, and with the later value a reminder that was already sent
+    /// would still seem due.
     fn align_timers(&mut self, other: &mut Self) {
         for (fingerprint, own_ns) in self.firing.iter().zip(&mut self.since_ns) {
             let other_ns =
@@ -197,7 +217,8 @@ pub struct ToldAlerts {
 #[derive(Debug)]
 pub struct NotificationLog {
     entries: BTreeMap<Key, Entry>,
-    /// Whether an entry has firing alerts, its time and its key: the order in which entries are forgotten.
+    /// The eviction order. Each item says whether the entry has firing alerts, and gives its `sent_ns` and
+    /// its key.
     order: BTreeSet<(bool, i64, Key)>,
     /// Keys of the entries with a [`Delegation`], by the hash of their group.
     delegated: BTreeSet<(u64, Key)>,
@@ -230,8 +251,8 @@ impl NotificationLog {
         }
     }
 
-    /// Why `next` must be sent at `now_ns`: something has changed since the last notification, or it was sent
-    /// `repeat_interval` ago. `None` if it need not.
+    /// Returns why `next` must be sent at `now_ns`: its alerts differ from the last notification, or that was
+    /// sent more than `repeat_interval` ago. Returns `None` if there is no need to send it.
     pub fn reason(
         &self,
         next: &Notification,
@@ -275,8 +296,8 @@ impl NotificationLog {
         self.entries.get(&key_of(key)).map(|last| last.sent_ns)
     }
 
-    /// Whether the receiver may have been notified since its last known notification that one of `alerts` has
-    /// ended: the log is incomplete, and the alert began again after that notification.
+    /// Whether the log may be missing a notification that one of `alerts` ended. That is possible if the log
+    /// was read incompletely, and the alert began again after the last known notification.
     pub fn may_lack_end(&self, key: &NotificationKey, alerts: &[Alert], now_ns: i64) -> bool {
         let doubtful = self.entries.get(&key_of(key)).filter(|last| last.is_doubtful);
         doubtful.is_some_and(|last| {
@@ -334,13 +355,15 @@ impl NotificationLog {
         recent.map(|(key, entry)| SharedEntry(*key, entry.clone())).collect()
     }
 
-    /// Takes the `entries` of a peer that are newer than this node's, and returns the fingerprints of their firing alerts.
+    /// Merges those `entries` of a peer that are newer than this node's. Returns the fingerprints of their
+    /// firing alerts, except for timer entries.
     pub fn learn(&mut self, entries: Vec<SharedEntry>) -> Vec<u64> {
         let mut open = Vec::new();
         for SharedEntry(key, mut entry) in entries {
             if let Some(own) = self.entries.get_mut(&key) {
                 own.align_timers(&mut entry);
-                // A receiver believes the message that came last, even if a node that was cut off has sent older alerts.
+                // The receiver's state follows the message that arrived last, even if that came from a
+                // partitioned node with older alerts. So compare the delivery times if both are known.
                 let (own_ns, other_ns) =
                     own.delivered_ns.zip(entry.delivered_ns).unwrap_or((own.sent_ns, entry.sent_ns));
                 if own_ns >= other_ns {
@@ -371,8 +394,9 @@ impl NotificationLog {
     /// Returns for each alert the time since which it has fired unsuppressed, which is later than its start if it was silenced,
     /// inhibited or muted. Also returns an entry for the stored log if the timers have changed.
     ///
-    /// An alert that ends and begins again between two looks at the group keeps its timer, because receivers never see the gap.
-    /// The timer restarts only if `was_acknowledged` holds for the alert's fingerprint and the time before its new start.
+    /// An alert that ends and begins again between two flushes of the group keeps its timer, because
+    /// receivers never see the gap. Its timer restarts if `was_acknowledged` holds for its fingerprint and
+    /// the time before its new start, or if it began after the group's next flush was due.
     pub fn ring(
         &mut self,
         due: &DueGroup,
@@ -386,7 +410,8 @@ impl NotificationLog {
         firing.sort_unstable();
         let last = self.entries.get(&key);
         let mut has_changed = last.map_or(!firing.is_empty(), |last| last.firing != firing);
-        // A timer from before a longer pause is stale: its alert may have ended while the group did not exist.
+        // A timer is stale if its alert began after the next flush was due: the alert may have ended while
+        // the group did not exist.
         let next_look_ns =
             last.map_or(now_ns, |last| last.sent_ns.saturating_add(due.route.group_interval.ns()));
         self.set_ringing(key, firing, now_ns);
@@ -408,7 +433,8 @@ impl NotificationLog {
         (alerts.iter().map(since_ns).collect(), entry)
     }
 
-    /// Records that `people` are on call for `schedule`. Returns since when each has been, and an entry if they have changed.
+    /// Records that `people` are on call for `schedule`. Returns the time since which each has been on call,
+    /// and an entry for the stored log if the people have changed.
     pub fn note_on_call(
         &mut self,
         schedule: &str,
@@ -419,7 +445,7 @@ impl NotificationLog {
         let hashes: Box<[u64]> =
             BTreeSet::from_iter(people.iter().map(|name| hash(name))).into_iter().collect();
         let has_changed = self.entries.get(&key).is_none_or(|last| last.firing != hashes);
-        // The first look shows no handover.
+        // The first observation of a schedule is not a handover, so its timers start at time 0.
         if !self.entries.contains_key(&key) {
             self.set_ringing(key, hashes.clone(), 0);
         }
@@ -428,7 +454,8 @@ impl NotificationLog {
         (since_ns, self.timers_entry(&key, schedule, 0).filter(|_| has_changed))
     }
 
-    /// Records that `group` has dropped the alerts that had ended at `time_ns`. Returns the entry, whose line must have that time.
+    /// Records that `group` has dropped the alerts that had ended by `time_ns`. Returns an entry for the
+    /// stored log, which must be written with `time_ns` as its timestamp.
     pub fn note_drop(&mut self, group: &GroupId, time_ns: i64) -> Option<Notification> {
         let key = drop_key(group);
         self.set_ringing(key, Box::default(), time_ns);
@@ -460,6 +487,8 @@ impl NotificationLog {
         entry.since_ns.get(entry.firing.binary_search(&fingerprint).ok()?).copied()
     }
 
+    /// Replaces the timer entry `key`. Fingerprints that it already has keep their timers, and new ones start
+    /// at `now_ns`.
     fn set_ringing(&mut self, key: Key, firing: Box<[u64]>, now_ns: i64) {
         let since_ns = firing.iter().map(|fingerprint| self.since_ns(&key, *fingerprint).unwrap_or(now_ns));
         self.put(key, Entry { sent_ns: now_ns, since_ns: since_ns.collect(), firing, ..Entry::default() });
@@ -502,11 +531,12 @@ impl NotificationLog {
         open.map(|last| (last.incident.clone(), last.has_own_key))
     }
 
-    /// Remembers a notification about the alerts of `sent_ns`, and returns its entry for the peers.
+    /// Records a notification whose message was composed at `sent_ns`, and returns its entry for the peers.
     pub fn insert(&mut self, sent_ns: i64, mut notification: Notification) -> SharedEntry {
         let (key, mut entry) = (key_of(&notification.key), Entry::of(sent_ns, &mut notification));
         if entry.is_unanswered {
-            // The success of another holder must overrule this entry.
+            // Backdate the entry, so that another holder's successful delivery overrules it. It must still be
+            // newer than the entry that it replaces.
             entry.sent_ns -= 2 * TURN_NS;
             if let Some(last) = self.entries.get(&key) {
                 entry.sent_ns = entry.sent_ns.max(last.sent_ns + 1);
@@ -514,7 +544,7 @@ impl NotificationLog {
                     BTreeSet::from_iter([&entry.firing[..], &last.firing].concat()).into_iter().collect();
             }
         } else {
-            // The clock of the previous sender may be ahead.
+            // Keep the times from going backwards, because the clock of the previous sender may be ahead.
             let last = self.entries.get(&key);
             entry.delivered_ns =
                 Some(self.now_ns).max(last.and_then(|last| last.delivered_ns?.checked_add(1)));
@@ -536,11 +566,13 @@ impl NotificationLog {
                 (timers.keys().copied().collect(), timers.into_values().collect());
             return self.put(ringing_key(group_hash, receiver, *ordinal), entry);
         }
-        // Earlier releases store no timers, and stored ones can be older than the part of the log that is read.
+        // Derive timers from regular notifications too. Earlier releases store no timers, and stored timers
+        // can be older than the part of the log that is read.
         if !notification.is_follow_up {
             self.set_ringing(ringing_key(group_hash, receiver, 0), entry.firing.clone(), sent_ns);
         }
-        // If a delete request has changed the key, the alerts may go on under the original one, or be resolved under the new one.
+        // A delete request has changed the group key, so store the entry under both keys: the alerts may keep
+        // firing under the original key, or be resolved under the new one.
         if group_hash != key[1] {
             self.put([key[0], group_hash, key[2]], Entry { is_doubtful: true, ..entry.clone() });
         }
@@ -556,7 +588,9 @@ impl NotificationLog {
         self.put(key, entry);
     }
 
-    /// Stores `entry`, unless a newer one is known.
+    /// Stores `entry`, unless a newer one is known. Above its allowance, the log then evicts entries without
+    /// firing alerts. If that is not enough and the tenant's memory cannot grow, it also evicts the oldest
+    /// entries with firing alerts.
     fn put(&mut self, key: Key, entry: Entry) {
         if self.entries.get(&key).is_none_or(|known| known.sent_ns <= entry.sent_ns) {
             self.remove(&key);
@@ -593,12 +627,14 @@ impl NotificationLog {
         }
     }
 
-    /// Lets the log take as much memory as the groups do, whatever the limits say. That is room for two integrations of each.
+    /// Raises the allowance to the memory that the groups use, regardless of the tenant's limits. That leaves
+    /// room for two integrations per group.
     pub fn allow_for_groups(&mut self, groups_bytes: u64) {
         self.allowance_bytes = groups_bytes.max(ALLOWANCE_BYTES_MIN);
     }
 
-    /// Makes room for alerts if the log takes more than it is allowed: forgets an entry from before `time_ns`. Returns whether it did.
+    /// Makes room for alerts if the log exceeds its allowance, by evicting the next entry in `order` if it is
+    /// older than `time_ns`. Returns whether it did.
     pub fn make_room(&mut self, time_ns: i64) -> bool {
         let has_excess = self.bytes > self.allowance_bytes
             && self.order.first().is_some_and(|(_, sent_ns, _)| *sent_ns < time_ns);
@@ -614,7 +650,8 @@ impl NotificationLog {
         std::mem::take(&mut self.losses)
     }
 
-    /// Dates the entries from after `now_ns` back to it. The clock has been set back then, and they would hide all later ones.
+    /// Clamps the times of all entries to `now_ns`. Later times mean that the clock was set back, and such
+    /// entries would overrule all new ones.
     pub fn date_back(&mut self, now_ns: i64) {
         self.now_ns = now_ns;
         for has_firing in [false, true] {

@@ -1,4 +1,10 @@
-//! Reads the events of a calendar in iCalendar (RFC 5545), as calendar programs, Grafana OnCall and Opsgenie export shifts.
+//! Reads on-call shifts from an iCalendar file (RFC 5545), as exported by calendar programs, Grafana OnCall
+//! and Opsgenie.
+//!
+//! `occurrences` parses the events and groups them by UID. Within one UID, `add_events` separates the
+//! recurring series from the *changes*: events with a `RECURRENCE-ID`, which replace one occurrence or all
+//! from that one on. `add_series` expands a series without its deleted (`EXDATE`) and replaced occurrences,
+//! and the changes are then added in their place.
 
 mod event;
 mod recurrence;
@@ -28,7 +34,8 @@ pub struct Occurrence {
 /// The occurrences of all events in `file` that overlap `range`, at most `limit`. Times without a zone are in `default_zone`.
 ///
 /// # Errors
-/// [`base::ErrorKind::Invalid`] for a file that is no calendar, with the event that cannot be read, and beyond `limit`.
+/// [`base::ErrorKind::Invalid`] if the file is not a calendar, an event cannot be read, or there are more
+/// than `limit` occurrences.
 pub fn occurrences(
     file: &[u8],
     default_zone: &TimeZone,
@@ -40,6 +47,8 @@ pub fn occurrences(
     let [start, end] =
         [range.start_ns, range.end_ns].map(|ns| EPOCH.saturating_add(SignedDuration::from_nanos(ns)));
     let zones = Zones::new(&components, default_zone, end.saturating_add(DAY * 366), &mut budget);
+    // Group the events by UID. Each group is keyed by the position of its first event, which preserves the
+    // order of the file.
     let (mut by_uid, mut positions) = (BTreeMap::<usize, Vec<Event<'_>>>::new(), HashMap::new());
     for (at, component) in components.iter().enumerate().filter(|(_, one)| one.is("VEVENT")) {
         let event =
@@ -77,7 +86,7 @@ impl Expansion {
     fn add_events(&mut self, events: &[Event<'_>]) -> Result<()> {
         let mut series: Vec<_> = events.iter().filter(|event| event.replaces.is_none()).collect();
         let newest = series.iter().map(|event| event.version).max();
-        // Scripts give one UID to different shifts, so all events of the newest version count.
+        // Some scripts give the same UID to different shifts, so keep all events of the newest version.
         series.retain(|event| Some(event.version) == newest);
         let mut changes = Changes::new();
         for event in events {
@@ -127,6 +136,8 @@ impl Expansion {
         exceptions: &BTreeSet<DateTime>,
     ) -> Result<()> {
         self.budget.spend(changes.len())?;
+        // `moves` has the changes that also shift all later occurrences, each with its offset. `margin`
+        // widens the window enough to include occurrences that reach into the range, or are shifted into it.
         let (mut moves, mut margin) = (BTreeMap::new(), series.length.total().abs());
         for (time, event) in changes.iter().filter(|(_, event)| event.changes_future) {
             let distance = event.start.on_clock_of(&series.start).duration_since(*time);

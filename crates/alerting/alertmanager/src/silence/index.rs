@@ -1,4 +1,9 @@
-//! The silences of a tenant, indexed by a label that they require, so that an alert is tested only against those that can match.
+//! The silences of a tenant, indexed so that an alert is tested only against those that can match it.
+//!
+//! `Silences::insert` files each silence under a hash of one label and value that it requires, such as
+//! `instance="db-1"`, or under several hashes if that matcher allows several values. A silence that requires
+//! no value goes under `ANY_LABELS`. `Silences::candidates` looks up each label of the alerts, and
+//! `Candidates::matching` then evaluates all matchers of the silences found.
 
 use super::conditions::Condition;
 use super::{Silence, SilenceState};
@@ -18,7 +23,7 @@ const PART_BYTES: u64 = 96;
 /// Key of the silences that require no particular value.
 const ANY_LABELS: u64 = 0;
 
-/// Maximum number of silences that are counted under one key when the least shared key is chosen.
+/// When choosing the least shared key, stop counting a key's silences at this number.
 const CROWD: usize = 8;
 
 fn key(name: &str, value: &[u8]) -> u64 {
@@ -34,8 +39,8 @@ pub struct CompiledSilence {
 }
 
 impl CompiledSilence {
-    /// Compiles the matchers of `silence`, which is slow for large regular expressions. `check_memory` gets the memory of the
-    /// conditions after each one.
+    /// Compiles the matchers of `silence`, which is slow for large regular expressions. After each matcher,
+    /// `check_memory` is called with the memory used so far.
     ///
     /// # Errors
     /// [`base::ErrorKind::Invalid`] for an invalid regular expression, and the errors of `check_memory`.
@@ -79,7 +84,8 @@ impl CompiledSilence {
         }
     }
 
-    /// The `positions` whose alert in `labels` is muted. Matchers see the labels as the creator does, so they cannot probe hidden values.
+    /// Returns those `positions` in `labels` whose alerts this silence mutes. The matchers see the labels as
+    /// the silence's creator does, so they cannot probe hidden values.
     fn muting(&self, labels: &[&Labels], positions: &[usize]) -> Vec<usize> {
         let policy = &self.silence.policy;
         if policy.is_unrestricted() {
@@ -146,7 +152,8 @@ impl Silences {
         });
         // The label that the fewest silences share rules out the most alerts, such as `instance` rather than `alertname`.
         let crowd = |keys: &Vec<u64>| keys.iter().map(|key| self.under(*key).take(CROWD).count()).max();
-        // The index is searched with real values, which a matcher for a masked value does not have.
+        // The index is searched with unmasked values, so a silence whose matchers may refer to masked values
+        // is not indexed by label.
         let is_indexed = compiled.silence.policy.hidden().is_empty();
         let keys = choices.min_by_key(crowd).filter(|_| is_indexed).unwrap_or_else(|| vec![ANY_LABELS]);
         self.by_key.extend(keys.iter().map(|key| ((*key, id.clone()), compiled.clone())));
@@ -189,12 +196,14 @@ impl Silences {
     }
 }
 
-/// Positions of label sets, with the silences that can match them.
+/// Pairs of positions in a list of label sets, and the silences that may match the label sets at those
+/// positions.
 #[derive(Debug)]
 pub struct Candidates(Vec<(Vec<usize>, Vec<CompiledSilence>)>);
 
 impl Candidates {
-    /// For each of `labels`, which [`Silences::candidates`] got, the silences that match and are active at `now_ns`, by identity.
+    /// Returns, for each of `labels`, the matching silences that are active at `now_ns`, sorted by id.
+    /// `labels` must be the list that was passed to [`Silences::candidates`].
     pub fn matching(&self, labels: &[&Labels], now_ns: i64) -> Vec<Vec<Arc<Silence>>> {
         let mut found = vec![Vec::new(); labels.len()];
         for (positions, silences) in &self.0 {

@@ -43,7 +43,8 @@ pub struct Acknowledgement {
     /// Time of the acknowledgement in Unix nanoseconds, never before the start of the alert. It does not
     /// apply to an alert with the same labels that starts later.
     pub time_ns: i64,
-    /// Labels of the alert. Without them, only unrestricted readers count the acknowledgement.
+    /// Labels of the alert; `None` if they were too large or have been erased. Only unrestricted readers then
+    /// count the acknowledgement.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub labels: Option<Labels>,
 }
@@ -76,7 +77,8 @@ pub(crate) async fn erase_acknowledged_labels(documents: &Documents, erasure: &E
         }
     });
     erased.await?;
-    // Earlier versions may also have acknowledgements that were taken back.
+    // Earlier versions of the document may also contain the labels, even in acknowledgements that were since
+    // withdrawn.
     documents.erase_history(name).await
 }
 
@@ -176,6 +178,8 @@ impl State {
         let Acknowledgements { all, by_time, .. } = &self.acknowledgements;
         let limit = ObjectKind::Acknowledgement.limits(&self.quotas.limits(&self.tenant)).count;
         let (mut count, mut removed) = (all.len() + new.len(), Vec::new());
+        // Go from the oldest acknowledgement until one is within the history period and the count is within
+        // the limit. Keep those that still apply to a firing alert.
         for one in by_time.iter().filter_map(|(time_ns, alert)| all.get(&(*alert, *time_ns))) {
             if one.time_ns > now_ns - HISTORY_NS && limit.is_none_or(|limit| limit.allows(count as u64)) {
                 break;
@@ -283,7 +287,8 @@ impl Alertmanager {
                     .cloned()
                     .collect()
             } else {
-                // The index lacks the fingerprints of masked labels.
+                // The index has only the fingerprints of unmasked labels, so take all firing alerts and
+                // filter them below.
                 state.alerts.after(None).filter(|alert| !alert.is_resolved(now_ns)).cloned().collect()
             }
         };

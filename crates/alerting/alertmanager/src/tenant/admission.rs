@@ -1,4 +1,12 @@
-//! Admission of alerts under the limits of a tenant, and their removal. The cost for one alert does not depend on the number of others.
+//! Admits alerts under the limits of a tenant, and removes them. The cost for one alert does not depend on
+//! the number of others.
+//!
+//! `State::admit` merges a message with the stored alert, stores the result (`store_or_make_room`), indexes
+//! it for inhibition, and adds it to its groups. At a limit, it evicts ended alerts and tries again.
+//!
+//! After a configuration change, `regroup` starts with an empty dispatcher, and `continue_regrouping` refills
+//! it in batches. It then searches the old groups for alerts whose recipients must still be notified of their
+//! end (`keep_departed`).
 
 use super::holders::Knowledge;
 use super::inhibition::Inhibitors;
@@ -47,7 +55,8 @@ pub(super) struct Regrouping {
     problems: Problems,
 }
 
-/// The next entry about rejected alerts in the history. The sender may be a rule, whose errors the tenant never sees.
+/// The pending history entry about rejected alerts, and the earliest time for the next one. The history needs
+/// it because the sender may be a rule, whose errors the tenant never sees.
 #[derive(Debug, Default)]
 pub(super) struct Refusals {
     pub entry: Option<Notification>,
@@ -281,6 +290,8 @@ impl State {
         }
     }
 
+    /// Stores `alert` within the tenant's limits on the number, size and memory of alerts. While it does not
+    /// fit, ended alerts and then old log entries are evicted, at most `EVICTIONS_MAX` in total.
     fn store_or_make_room(&mut self, alert: &Arc<Alert>, limits: &Limits, now_ns: i64) -> Result<()> {
         let older_bytes = self.alerts.get(&alert.labels).map(|older| older.size_bytes());
         let (count_max, bytes_max) = (
@@ -290,6 +301,8 @@ impl State {
         let grows = older_bytes.is_none_or(|bytes| alert.size_bytes() > bytes);
         let mut evictions = 0..EVICTIONS_MAX;
         loop {
+            // A value of 0 exempts an update from the limit: from the count always, and from the size unless
+            // the alert grows.
             let count = if older_bytes.is_none() { self.alerts.count() as u64 + 1 } else { 0 };
             let bytes = if grows {
                 self.alerts.size_bytes() - older_bytes.unwrap_or(0) + alert.size_bytes()

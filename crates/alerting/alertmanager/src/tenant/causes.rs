@@ -1,5 +1,10 @@
 //! Holds back alerts that have a known cause. If services fail because of a service that they call, receivers
 //! are notified about that service, and the callers' alerts notify only if they outlive its alert.
+//!
+//! This is decided for each receiver. `candidates` collects its failure alerts, and determines which may wait
+//! and which can serve as a cause. `Waiting::among` then assigns a cause to each waiting alert. For example,
+//! if `frontend` calls `checkout`, which calls a failing `payment`, both callers' alerts wait for the alert
+//! of `payment`, whose notification lists them in the annotation `affected`.
 
 mod identity;
 
@@ -27,8 +32,8 @@ const NEAR_NS: i64 = HOUR_NS;
 /// Maximum number of alerts of one service that are considered as a cause.
 const ALERTS_OF_SERVICE_MAX: usize = 50;
 
-/// Maximum number of services with the same name that are searched for a cause, in addition to the service whose place matches
-/// exactly.
+/// Maximum number of services with the same name that are searched for a cause, in addition to the service
+/// whose location matches exactly.
 const NAMESAKES_MAX: usize = 20;
 
 /// Maximum number of alerts about failures that are searched for causes, for one receiver and for all receivers. If there are
@@ -43,7 +48,7 @@ const NAMES_MAX: usize = 20;
 const SEVERITY: &str = "severity";
 const SEVERITIES: [(&str, u8); 5] = [("info", 1), ("warning", 2), ("error", 3), ("critical", 4), ("page", 4)];
 
-/// Annotation of a cause with the alerts that wait for it.
+/// The annotation that lists, on the alert of a cause, the alerts that wait for it.
 const AFFECTED: &str = "affected";
 
 /// Alerts that are held back from a receiver.
@@ -55,7 +60,7 @@ struct Waiting {
     affected: BTreeMap<Labels, Vec<Arc<Alert>>>,
 }
 
-/// Alert that says that a service fails, as one receiver sees it.
+/// An alert about a failing service, with its state at one receiver.
 struct Candidate<'a> {
     alert: &'a Arc<Alert>,
     service: NamedService,
@@ -184,6 +189,8 @@ impl AlertmanagerState {
                 route.wait_for_cause.unwrap_or(failure.waits_for_cause)
                     && now_ns < alert.starts_ns.saturating_add(route.repeat_interval.ns())
             };
+            // A resolved alert remains a cause for `OUTLIVES_NS`, provided that the receiver was notified of
+            // it.
             let is_current = if alert.is_resolved(now_ns) {
                 (knows_firing || knows_end) && now_ns < alert.ends_ns.saturating_add(OUTLIVES_NS)
             } else {
@@ -191,6 +198,7 @@ impl AlertmanagerState {
             };
             let is_told =
                 is_current && !is_suppressed && routes.iter().any(|route| !setup.is_muted(route, now_ns));
+            // An alert that the receiver already knows as firing is never held back.
             let waits = !knows_firing && routes.iter().all(is_kept);
             let (service, because_of) = NamedService::of(alert, failure);
             Some(Candidate { alert, service, because_of, waits, is_told })
@@ -206,6 +214,8 @@ impl Waiting {
             return Self::default();
         }
         let shared = SharedNames::among(candidates.iter().map(|candidate| &candidate.service));
+        // For each service, the positions in `candidates` of its alerts that can serve as a cause, the most
+        // severe first.
         let mut by_service: BTreeMap<NamedService, Vec<usize>> = BTreeMap::new();
         for (at, candidate) in candidates.iter().enumerate().filter(|(_, candidate)| candidate.is_told) {
             by_service.entry(candidate.service.clone()).or_default().push(at);
@@ -214,6 +224,7 @@ impl Waiting {
             alerts.sort_by_key(|at| candidates.get(*at).map(Candidate::order));
             alerts.truncate(ALERTS_OF_SERVICE_MAX);
         }
+        // The alerts of `service`, followed by those of equally named services that count as the same one.
         let alerts_of = |service: &NamedService| -> Vec<usize> {
             let namesakes = by_service
                 .range(service.first_of_name()..)
@@ -232,7 +243,8 @@ impl Waiting {
             if candidate.waits { alerts.filter(is_cause).collect() } else { Vec::new() }
         };
         let causes: Vec<_> = candidates.iter().map(causes).collect();
-        // Nothing waits for an alert that waits itself, so one of the alerts is always notified.
+        // Only an alert that has no cause of its own can be a cause, so at least one alert is always
+        // notified.
         let rings = |at: &&usize| causes.get(**at).is_some_and(Vec::is_empty);
         let mut waiting = Self::default();
         for (candidate, causes) in candidates.iter().zip(&causes) {
@@ -285,7 +297,8 @@ impl Candidate<'_> {
         (Reverse(severity(&self.alert.labels)), self.alert.starts_ns, &self.alert.labels)
     }
 
-    /// Whether this alert may wait for `other`, which is about a service that makes it fail.
+    /// Whether this alert may wait for `other`, an alert about a service that makes it fail. `other` must be
+    /// close in time and at least as severe, and its access policy must permit this alert's labels.
     fn can_wait_for(&self, other: &Self, shared: &SharedNames<'_>) -> bool {
         let (own, cause) = (self.alert, other.alert);
         let is_near = cause.starts_ns >= own.starts_ns - NEAR_NS && cause.ends_ns >= own.starts_ns;

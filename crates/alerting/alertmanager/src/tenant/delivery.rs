@@ -1,4 +1,13 @@
-//! Notification of a group: who must be notified, and repeated attempts to do so.
+//! Delivers the notifications of one due group, with retries.
+//!
+//! `deliver` determines the integrations that need the message (`targets`, and `follow_up_targets` for former
+//! recipients), and runs `serve` for each concurrently. `send_and_log` sends with retries (`send`) for up to
+//! one `group_interval`, and records the result in the notification log.
+//!
+//! In a cluster, several nodes hold a tenant, and each of these *holders* has a *turn*. The holder with turn
+//! 0 sends at once. The holder with turn n waits n times `TURN_NS`, and sends only if the log shows that no
+//! other holder has. A holder *claims* a notification while it works on it, so that later holders keep
+//! waiting.
 
 mod claims;
 mod follow_up;
@@ -38,7 +47,7 @@ use tokio::time::Instant;
 const RETRY_PAUSE: Duration = Duration::from_millis(500);
 const RETRY_PAUSE_MAX: Duration = Duration::from_secs(60);
 
-/// Time that a notification without retries, such as a test, waits for the others of its tenant.
+/// How long a notification without retries, such as a test, may wait behind the tenant's other notifications.
 const ONLY_ATTEMPT_WAIT_MAX: Duration = Duration::from_secs(10);
 
 /// Polling interval while waiting for another holder's claim to end.
@@ -106,7 +115,7 @@ struct Target<'a> {
     receiver: &'a str,
     integration: &'a Integration,
     reason: Reason,
-    /// These three are fields of its [`Notification`].
+    /// `incident`, `has_own_key` and `is_follow_up` are copied to the [`Notification`] in the log.
     incident: &'a str,
     has_own_key: bool,
     is_follow_up: bool,
@@ -123,7 +132,8 @@ struct Attempts<'a> {
     /// End of the retries.
     deadline: Instant,
     is_first_turn: bool,
-    /// Each entry of the log names all alerts of the group, so only one is made at a time.
+    /// Held while a log entry is built and written. Each entry lists all alerts of the group, so only one is
+    /// built at a time.
     logging: &'a tokio::sync::Mutex<()>,
 }
 
@@ -185,6 +195,8 @@ impl AlertmanagerState {
             let mut state = self.state.lock();
             self.note_turns(&mut state, &group.id, &group.events);
             let listed = BTreeSet::from_iter(&ended);
+            // Some resolved alerts were left out of the message, and are about to be dropped. Record the time
+            // of the drop.
             if group.alerts.iter().any(|alert| alert.is_resolved(now_ns) && !listed.contains(&alert.labels)) {
                 self.store_drop(&mut state, &group.id, now_ns);
             }
@@ -281,11 +293,13 @@ impl AlertmanagerState {
     ) -> Outcome {
         let (key, began_at) = (target.key(message), Instant::now());
         let sent_ns = || self.state.lock().log.sent_ns(&key);
+        // Wait while a later holder is sending the notification.
         while claim.is_taken_over(self.turn().unwrap_or(0), sent_ns()) {
             tokio::time::sleep(CLAIM_PAUSE).await;
         }
         let is_open = || !self.is_overtaken(attempts, &key, message);
         let must_wait = || is_open() && claim.is_preceded(self.turn().unwrap_or(0));
+        // Wait while an earlier holder claims it, and then check that the message is still current.
         while !attempts.is_first_turn && must_wait() {
             while must_wait() {
                 tokio::time::sleep(CLAIM_PAUSE).await;
@@ -297,6 +311,7 @@ impl AlertmanagerState {
                 return Outcome::Deferred;
             }
         }
+        // Time spent waiting for other holders does not count against the retries.
         let attempts = &Attempts { deadline: attempts.deadline + began_at.elapsed(), ..*attempts };
         if target.is_follow_up {
             self.follow_up(attempts, target, message).await
@@ -441,6 +456,8 @@ impl AlertmanagerState {
     /// An open incident keeps its key.
     fn incident(&self, target: &Target<'_>, message: &Message) -> (String, bool) {
         let open = self.state.lock().log.incident(&target.key(message));
+        // Earlier releases derive the key with another hash and spelling. Use theirs for an open incident
+        // without a stored key, and while the cluster contains such a release.
         let is_for_earlier_release = open.is_some() || self.environment.cluster.has_earlier_release();
         let (stored, has_own_key) = open.unwrap_or((String::new(), target.receiver != message.receiver));
         if !stored.is_empty() {
@@ -490,6 +507,9 @@ impl AlertmanagerState {
         // An alert that has resolved in the meantime is still sent; otherwise a short-lived alert would never
         // be.
         let (at_ns, known) = (message.now_ns, state.known_events(group));
+        // The message is wrong about an alert if the newest version disagrees on whether it was resolved at
+        // `at_ns`. The exception is an event alert that is deliberately sent as firing, because it is known
+        // or awaits its turn.
         let was_wrong = |alert: &Alert| {
             let newest = state.alerts.get(&alert.labels);
             let is_in_turn =
@@ -526,6 +546,8 @@ impl AlertmanagerState {
         if let Ok(Ok(())) = tokio::time::timeout(LOG_WAIT_MAX, writer.write(&line)).await {
             return;
         }
+        // Retry in the background: for `LOG_RETRY_TIME` if the line fits into the memory for unlogged
+        // entries, and only briefly otherwise.
         let kib = u32::try_from((line.size_bytes() + DELIVERY_BYTES) >> 10).unwrap_or(u32::MAX);
         let (room, tenant) = (self.unlogged.clone().try_acquire_many_owned(kib), self.tenant.clone());
         let NotificationKey { receiver, integration, .. } = notification.key.clone();
@@ -568,6 +590,9 @@ impl AlertmanagerState {
         let Attempts { setup, group, deadline, .. } = *attempts;
         let (mut backoff, latest) = (Backoff::new(RETRY_PAUSE, RETRY_PAUSE_MAX), latest_start(deadline));
         let newest_ns = || self.state.lock().log.sent_ns(&target.key(message));
+        // `known_ns` is the time of the log entry that this delivery last saw, so a change means that another
+        // delivery has written one. `is_noted` is set if an unanswered attempt need not be recorded: it
+        // already was, or this is only a repeat.
         let (mut known_ns, mut is_noted) = (newest_ns(), target.reason == Reason::Repeated);
         let is_needless = |known_ns| {
             !self.is_holder()

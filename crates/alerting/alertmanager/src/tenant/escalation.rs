@@ -25,7 +25,8 @@ impl State {
     ) -> Recipients {
         let group = &due.id;
         let (mut recipients, is_vacant) = self.duty(setup, &group.receiver, overrides, now_ns);
-        // If nobody can be notified at one step, the next step takes over that step's time.
+        // A vacancy is a receiver or step with nobody to notify, held as its due time and its name. The next
+        // step takes over that time. If no step fills the vacancy, `last_resort` does.
         let mut vacancy = is_vacant.then_some((now_ns, &group.receiver));
         let mut steps: Vec<_> =
             setup.config.receivers.get(&group.receiver).into_iter().flat_map(|own| &own.escalation).collect();
@@ -131,8 +132,9 @@ impl AlertmanagerState {
     }
 }
 
-/// Returns matchers for the alerts of `group`, as `message` shows them. They also match alerts that an earlier sibling or a
-/// child of its route takes.
+/// Returns matchers that select the alerts of `group`, for the acknowledgement link: its labels as `message`
+/// shows them, plus the matchers of its route and that route's ancestors. They also match alerts that an
+/// earlier sibling or a child of the route takes.
 fn selector(root: &Route, group: &GroupId, message: &Message) -> Matchers {
     let labels = &message.group_labels;
     let path = path_to(root, group).unwrap_or_default();
@@ -140,7 +142,8 @@ fn selector(root: &Route, group: &GroupId, message: &Message) -> Matchers {
     let absent = grouped_by.filter(|name| labels.get(name).is_none()).map(|name| (name.as_str(), ""));
     let equal = |(name, value): (&str, &str)| Matcher::new(name, MatchOp::Equal, value).ok();
     let of_routes = path.iter().flat_map(|route| &route.matchers.0);
-    // The list of alerts compares names exactly, so it would not find the alerts that an alias has routed.
+    // The alert list compares label names exactly, so a route matcher that was satisfied by an alias is left
+    // out. It would not find those alerts.
     let is_by_alias = |name: &str| {
         let mut all = message.alerts.iter().map(|alert| &alert.labels);
         label_access::alias(name)

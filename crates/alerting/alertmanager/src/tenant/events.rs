@@ -43,7 +43,8 @@ impl State {
         }
     }
 
-    /// Puts the events that this process has never seen firing, as after a restart, into the groups in which they await their turn.
+    /// Adds ended event alerts that this process never saw firing, for example after a restart, to the groups
+    /// in which they await their turn.
     pub(super) fn take_up_events(&mut self, now_ns: i64) {
         let mut unseen = self.rule_groups.take_ended_events(now_ns);
         unseen.retain(|alert| {
@@ -81,7 +82,8 @@ impl AlertmanagerState {
         let is_known = state.known_events(group);
         for (at, alert) in group.alerts.iter().enumerate().filter(|(_, alert)| alert.is_about_event()) {
             let events = state.rule_groups.awaiting(&alert.labels, &group.id);
-            // One recipient is enough, or an integration that is down would keep the incident open at the others.
+            // One recipient that knows the alert is enough. Otherwise an integration that is down would keep
+            // the incident open at the others.
             if is_known(alert) {
                 notified.extend(events);
                 continue;
@@ -99,7 +101,8 @@ impl AlertmanagerState {
         for at in prolonged {
             Arc::make_mut(&mut group.alerts[at]).ends_ns = NO_END_NS;
         }
-        // Without the routes and silences, nothing is sent.
+        // Nothing is sent while the routes and silences are not loaded, so the events have not had their turn
+        // then.
         if !self.lacks_documents() {
             group.events = due;
         }

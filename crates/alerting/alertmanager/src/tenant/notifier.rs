@@ -1,5 +1,9 @@
 //! Starts the notifications that are due. The work runs in short steps on blocking threads, and the memory of
 //! notifications in flight is bounded.
+//!
+//! `notify_due` calls `step` until no work remains. Each step takes a batch of due groups from the
+//! dispatcher, and checks their alerts against silences and inhibitions. For each group, `begin` then holds
+//! back alerts that wait for a cause, determines the recipients, and spawns the delivery.
 
 use super::causes::AllWaiting;
 use super::recipients::Recipients;
@@ -73,6 +77,7 @@ impl Drop for Flight {
     fn drop(&mut self) {
         let mut in_flight = self.shared.in_flight.lock();
         let own = in_flight.by_receiver.remove(&self.lane.0).unwrap_or(self.bytes);
+        // Decrement the lane's count. A lane whose count reaches 0 stays removed.
         if let Some(count @ 2..) = in_flight.by_lane.remove(&self.lane) {
             in_flight.by_lane.insert(self.lane.clone(), count - 1);
         }
@@ -91,7 +96,7 @@ struct Round {
     /// The overrides that are in force.
     overrides: Option<Vec<Override>>,
     has_more: bool,
-    /// Changes when the tenant is removed after the round has begun.
+    /// Signals that the tenant was removed after the round began, which cancels its notifications.
     forgotten: tokio::sync::watch::Receiver<()>,
 }
 
@@ -188,6 +193,7 @@ impl AlertmanagerState {
         let has_more = has_more || state.has_ended_alerts(now_ns);
         drop(state);
         let alerts: Vec<_> = due.iter().flat_map(|group| &group.alerts).collect();
+        // While the tenant's documents are not loaded, only alerts about the bucket are sent.
         let mut is_suppressed = match self.lacks_documents() {
             true => alerts.iter().map(|alert| !is_about_bucket(alert)).collect(),
             false => self.are_suppressed(&alerts, now_ns),
@@ -225,6 +231,7 @@ impl AlertmanagerState {
         }
         let (is_muted, is_first) = (setup.is_muted(&group.route, now_ns), self.turn() == Some(0));
         let mut state = self.state.lock();
+        // A muted group sends nothing, so drop the resolved alerts that no recipient knows as firing.
         if is_muted {
             self.note_turns(&mut state, &group.id, &group.events);
             let open = state.open_alerts(&group.id);
@@ -262,8 +269,9 @@ impl AlertmanagerState {
         }
     }
 
-    /// Returns the suppressed and departed alerts of `group` that have ended and that a recipient knows as firing. The group keeps
-    /// the departed alerts that fire and are not suppressed.
+    /// Returns the resolutions that recipients are still owed: the suppressed or departed alerts of `group`
+    /// that have ended, and that a recipient knows as firing. Leaves in `group.departed` only the alerts that
+    /// fire and are not suppressed.
     fn take_owed_ends(&self, group: &mut DueGroup, is_suppressed: &[bool], now_ns: i64) -> Vec<Alert> {
         let ended = group
             .alerts
@@ -280,17 +288,20 @@ impl AlertmanagerState {
         ends.retain(is_open);
         for alert in std::mem::take(&mut group.departed) {
             let newest = state.alerts.with_fingerprint(alert.fingerprint()).next().cloned();
-            // If the log has only the erased labels of an alert that is reported again, the group of its real
-            // labels handles it.
+            // Drop a departed alert that no recipient knows as firing. Also drop one whose labels were erased
+            // in the log if it has been reported again, because the group of its real labels handles it.
             if !is_open(&alert) || newest.as_ref().is_some_and(|newest| newest.labels != alert.labels) {
                 state.dispatcher.remove_departed(&group.id, &alert.labels);
                 continue;
             }
+            // An alert that nobody reports any more ends when its last report expires.
             let ends_ns = alert.updated_ns.saturating_add(alert.valid_ns());
             let newest = newest.unwrap_or_else(|| Arc::new(Alert { ends_ns, ..Alert::clone(&alert) }));
             if newest.is_resolved(now_ns) { ends.push(Alert::clone(&newest)) } else { firing.push(newest) }
         }
         drop(state);
+        // `hides_open_alert` is set if all firing alerts of the group are suppressed, and a recipient knows
+        // one of them as firing.
         let mut own = group.alerts.iter().zip(is_suppressed).filter(|(alert, _)| !alert.is_resolved(now_ns));
         let hides_open_alert =
             own.clone().all(|(_, is_suppressed)| *is_suppressed) && own.any(|(alert, _)| is_open(alert));

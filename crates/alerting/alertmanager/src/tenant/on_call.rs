@@ -20,7 +20,7 @@ pub(super) const OVERRIDES: List<Overrides> =
 /// How far into the future shifts are imported from a calendar.
 const CALENDAR_NS: i64 = 366 * DAY_NS;
 
-/// Maximum number of shifts of one level at a time. Each shift of a higher level splits all of them.
+/// Maximum number of overlapping shifts on one level. Each shift of a higher level splits all of them.
 const PEERS_MAX: i32 = 50;
 
 /// Prefix of the ids of overrides that were imported from a calendar.
@@ -143,7 +143,8 @@ impl State {
         names.filter(|name| !setup.config.schedules.contains_key(*name)).collect()
     }
 
-    /// Rejects a change that both removes a schedule with overrides and adds a schedule, as a renaming does.
+    /// Rejects a change that looks like a rename: it removes a schedule that still has overrides, and adds
+    /// another schedule.
     pub(super) fn check_renamed_schedules(&self, new: &Setup, now_ns: i64) -> Result<()> {
         let old = &self.setup().config.schedules;
         let added = new.config.schedules.keys().find(|name| !old.contains_key(*name));
@@ -177,7 +178,7 @@ pub struct OnCallList {
     hidden: HiddenFields,
     start_ns: i64,
     end_ns: i64,
-    /// People who have left keep only the shifts that ended before this time.
+    /// Overrides of people who are no longer receivers are listed only if they ended by this time.
     now_ns: i64,
 }
 
@@ -248,7 +249,8 @@ impl Alertmanager {
         })
     }
 
-    /// Adds an override, and returns its id. If an equal one applies already, as after a timeout, that id is returned.
+    /// Adds an override, and returns its id. If an equal override is already in force, for example because
+    /// the client retries after a timeout, the id of that override is returned.
     ///
     /// # Errors
     /// [`ErrorKind::Invalid`] for an unknown schedule or person, and for a time that is over; errors of the bucket.
@@ -327,7 +329,8 @@ impl Alertmanager {
         })
     }
 
-    /// Adds `new` overrides, in place of the imported ones of the schedule `replaced`.
+    /// Adds the `new` overrides. If `replaced` names a schedule, its imported overrides are removed.
+    /// Overrides past their retention are removed too.
     async fn add_overrides(&self, new: &[Override], replaced: Option<&str>) -> Result<()> {
         let (quotas, tenant, kind) =
             (&self.shared.environment.quotas, &self.shared.tenant, ObjectKind::OnCallOverride);
@@ -405,6 +408,8 @@ fn no_schedule(name: &str) -> Error {
     Error::new(ErrorKind::Missing, format!("there is no schedule {name:?}"))
 }
 
+/// Checks that at most `PEERS_MAX` shifts of one level overlap, by counting starts and ends in time order. An
+/// end sorts before a start at the same time, so adjacent shifts do not overlap.
 fn check_peers(overrides: &[Override]) -> Result<()> {
     let changes = overrides
         .iter()

@@ -4,8 +4,8 @@ use super::Setup;
 use crate::notification_log::{Notification, Reason};
 use crate::schedule::Override;
 
-/// Words in the name of an empty receiver which say that its shift or escalation step notifies nobody on purpose. Otherwise the next
-/// person is notified.
+/// Words in the name of an empty receiver, such as `null`, which mark its shift or escalation step as
+/// notifying nobody on purpose. Without such a word, the next person is notified instead.
 const DISCARD_WORDS: [&str; 14] = [
     "null",
     "devnull",
@@ -99,8 +99,8 @@ impl Setup {
         self.is_person(person) && (self.is_reachable(person) || is_gap)
     }
 
-    /// Returns the recipients for `receiver` at `now_ns`: the receiver itself, and whoever is on call for it. The flag is set if
-    /// the position is vacant, which means that nobody can be notified in it.
+    /// Returns the recipients for `receiver` at `now_ns`: the receiver itself, and whoever is on call for it.
+    /// The flag is set if the position is vacant: nobody in it can be notified, and that is not intended.
     pub(super) fn duty(&self, receiver: &str, overrides: &[Override], now_ns: i64) -> (Recipients, bool) {
         let mut found = Recipients { names: vec![receiver.to_owned()], ..Recipients::default() };
         let Some(schedule) = self.config.schedules.get(receiver) else {
@@ -113,6 +113,8 @@ impl Setup {
         };
         let own = overrides.iter().filter(|entry| entry.schedule == receiver);
         let mut people = schedule.people_at(own.clone(), now_ns);
+        // If somebody on call cannot be notified, add whoever would be on call without the overrides of such
+        // people.
         if !people.iter().all(|person| self.can_take_shift(person)) {
             people.extend(schedule.people_at(own.filter(|entry| self.can_take_shift(&entry.person)), now_ns));
         }
@@ -128,7 +130,8 @@ impl Setup {
         self.duty(receiver, overrides, now_ns).0.names
     }
 
-    /// The recipients for a vacant schedule that no step fills: the next person of its rotation, or else the default receiver.
+    /// The recipients for a vacant schedule that no escalation step fills: the first reachable person in its
+    /// rotation, starting from whoever is regularly on call, or else the default receiver.
     pub(super) fn last_resort(&self, receiver: &str, overrides: &[Override], now_ns: i64) -> Recipients {
         let Some(schedule) = self.config.schedules.get(receiver) else { return Recipients::default() };
         let usual = schedule.people_at(&[], now_ns);

@@ -1,5 +1,10 @@
 //! Holds the states of a tenant's rule groups, and derives the alerts of rules from them. Such an alert never
 //! expires by timeout.
+//!
+//! Rulers report a `GroupState` (`take_report`). `merge_group` merges it into the held state, and admits an
+//! alert for each record that fires or has ended. `review_regularly` finds *silent* groups, whose evaluation
+//! is overdue: it ends their alerts if the group was removed, and raises a built-in alert if nobody evaluates
+//! it.
 
 use super::holders::GroupFate;
 use super::{AlertmanagerState, State};
@@ -22,7 +27,8 @@ const REVIEW_INTERVAL_NS: i64 = 5 * SECOND_NS;
 /// because only the last days of the log are read.
 const REVIEWS_PER_RENEWAL: u64 = 2880;
 
-/// Time without an evaluation after which an alert fires. The restart of a node takes less.
+/// Time without an evaluation after which a built-in alert reports the group. It is longer than the restart
+/// of a node.
 const NOT_EVALUATED_NS: i64 = 5 * MINUTE_NS;
 
 /// Maximum time by which the clock of a healthy ruler may be ahead.
@@ -137,7 +143,7 @@ impl RuleGroups {
             .collect()
     }
 
-    /// Adds the alert of `change` in the group with `key` to `events` if it awaits a turn.
+    /// Indexes the alert of `change` in `events` if it awaits a turn. `key` identifies its rule group.
     fn index_event(&mut self, key: &Arc<str>, Change { rule, id, after, .. }: &Change) {
         let Some(message) = after.message.as_deref().filter(|_| after.awaits_turn()) else { return };
         let (labels, place) = (alert_of(after, message, true, 0).labels, (*rule, *id));
@@ -192,7 +198,8 @@ fn firing_message(record: &Record) -> Option<&PostedAlert> {
     record.message.as_deref().filter(|message| record.is_firing() && !message.labels.is_empty())
 }
 
-/// The alert of `record` with the texts of `message`, and with its end unless it `fires`.
+/// Builds an alert from the times of `record` and the texts of `message`. It is open-ended if `fires` is set,
+/// and otherwise ends at the record's last evaluation.
 fn alert_of(record: &Record, message: &PostedAlert, fires: bool, now_ns: i64) -> Alert {
     // The clock of the ruler may be ahead.
     let ends_ns = if fires { NO_END_NS } else { record.seen_ns.min(now_ns) };
@@ -217,7 +224,8 @@ impl State {
         for change @ Change { after, .. } in &changes {
             self.rule_groups.index_event(&key, change);
             let ended = self.rule_groups.count(change).map(|message| alert_of(after, message, false, now_ns));
-            // A ruler of an earlier release may have continued the alert with messages that expire.
+            // Resolve only an open-ended alert. A ruler of an earlier release may have taken the alert over,
+            // with messages that expire.
             let is_own =
                 |ended: &Alert| self.alerts.get(&ended.labels).is_some_and(|own| own.ends_ns == NO_END_NS);
             alerts.extend(ended.filter(is_own).map(|alert| (alert, false)));
@@ -274,7 +282,8 @@ impl AlertmanagerState {
                     self.look_into(header, silent_ns).await;
                 }
             }
-            // The first renewal comes early, for servers that never run for hours.
+            // The first renewal comes after 30 minutes, so that it also happens on servers that never run for
+            // four hours.
             if review % REVIEWS_PER_RENEWAL == REVIEWS_PER_RENEWAL / 8 {
                 self.store_alerts().await;
             }

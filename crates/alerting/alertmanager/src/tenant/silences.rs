@@ -1,4 +1,8 @@
-//! Changes of the silences of a tenant, under its limits.
+//! Creates, changes and expires the silences of a tenant, under its limits.
+//!
+//! `set_silence` compiles the matchers, and stores the edit that `SilenceChange::plan` computes. If a limit
+//! rejects the edit, it deletes expired silences and tries again. If an update is still rejected, it deletes
+//! the replaced silence instead of keeping it as expired.
 
 use super::documents::new_id;
 use super::lists::{Document, Edit, Items, List};
@@ -66,7 +70,7 @@ impl State {
         self.silences.iter().map(Silences::count).sum()
     }
 
-    /// The silence `id`, with its list.
+    /// The silence `id`, with the index of its list in `SILENCES`.
     fn silence(&self, id: &str) -> Option<(usize, &CompiledSilence)> {
         self.silences.iter().enumerate().find_map(|(list, silences)| Some((list, silences.get(id)?)))
     }
@@ -88,13 +92,14 @@ impl SilenceChange {
         if state.silence(&self.new_id).is_some() {
             return Ok((Edit::default(), self.new_id.clone()));
         }
-        // A silence that has arrived from another node meanwhile has not been checked against the caller.
+        // Ignore a stored silence with another policy: it has arrived from another node in the meantime, and
+        // the caller's access to it was not checked.
         let known = state
             .silence(&self.requested.silence.id)
             .filter(|(_, known)| known.silence.policy == self.requested.silence.policy);
         let silence = Silence::clone(&self.requested.silence);
         let silence = silence.settled(known.map(|(_, known)| &*known.silence), self.now_ns, &self.new_id)?;
-        // A silence that the request replaces must still be ended, unless the earlier attempt has done that.
+        // Treat the request as a retry of an earlier one only if it leaves no replaced silence to be expired.
         let may_be_retry = silence.id == self.new_id
             && known.is_none_or(|(_, known)| known.silence.expired(self.now_ns).is_none());
         let earlier = || state.silences[self.list].iter().find(|earlier| silence.retries(&earlier.silence));
@@ -105,11 +110,13 @@ impl SilenceChange {
         edit.put.push(self.requested.with(silence));
         edit.growth_bytes = self.requested.memory_bytes();
         match known {
+            // The known silence is overwritten or deleted, so the number of silences does not grow.
             Some((list, known)) if known.silence.id == id || !keeps_replaced => {
                 edit.growth_bytes = edit.growth_bytes.saturating_sub(known.memory_bytes());
                 edit.removed
                     .extend((list == self.list && known.silence.id != id).then(|| known.silence.id.clone()));
             }
+            // A silence is added. The one that it replaces is expired here if it is in the same list.
             _ => {
                 state.quotas.check_count(&state.tenant, ObjectKind::Silence, state.silence_count() + 1)?;
                 let replaced = known.filter(|(list, _)| *list == self.list);
@@ -228,7 +235,8 @@ fn is_refused(result: &Result<String>) -> bool {
 }
 
 impl AlertmanagerState {
-    /// Checks the size of `silence` and compiles it. It may be as large as the `older` one that it changes. Blocks.
+    /// Checks the size of `silence` and compiles it. An update may exceed the limits if it is no larger than
+    /// the `older` silence. Blocks.
     fn compile(&self, silence: Silence, older: Option<&CompiledSilence>) -> Result<CompiledSilence> {
         let (quotas, size_bytes) = (&self.environment.quotas, silence.size_bytes());
         let check =

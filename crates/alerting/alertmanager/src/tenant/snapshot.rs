@@ -91,8 +91,8 @@ impl AlertFilter {
         self.policy.hidden().mask_text(text).into_owned()
     }
 
-    /// Masks the names in `status`. An inhibiting alert that is not permitted gets the fingerprint 0, because its own would confirm a
-    /// guess of its labels.
+    /// Masks the names in `status`. An inhibiting alert that the reader may not see gets the fingerprint 0,
+    /// because its real fingerprint would let the reader confirm a guess of its labels.
     fn masked(&self, mut status: AlertStatus, shared: &AlertmanagerState) -> AlertStatus {
         if self.policy.is_unrestricted() {
             return status;
@@ -153,7 +153,7 @@ impl AlertmanagerState {
     }
 }
 
-/// Finds the state of alerts for both lists.
+/// Computes the status of alerts for `AlertList` and `GroupList`.
 struct Viewer {
     shared: Arc<AlertmanagerState>,
     filter: AlertFilter,
@@ -171,6 +171,8 @@ impl Viewer {
             alerts.iter().map(|alert| shared.shown(alert, &self.filter.policy).filter(is_wanted)).collect();
         let wanted = alerts.iter().zip(&visible).filter(|(_, visible)| visible.is_some());
         let labels: Vec<&Labels> = wanted.map(|(alert, _)| &alert.labels).collect();
+        // `silences` has one item for each alert that is `Some` in `visible`, and `status` consumes them in
+        // that order.
         let mut silences = shared.silences_of(&labels, now_ns).into_iter();
         let mut status = |alert: &Arc<Alert>, mut visible: Arc<Alert>| {
             // Clients expect a finite end time, as Prometheus would send it.

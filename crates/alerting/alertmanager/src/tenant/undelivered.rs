@@ -11,7 +11,8 @@ use alert_state::BuiltIn;
 use base::unit::{HOUR_NS, MINUTE_NS};
 use std::collections::BTreeSet;
 
-/// Alerts that need no recipient. The built-in one would otherwise keep itself firing.
+/// Names of alerts that need no recipient. The built-in alert about undelivered alerts is included, or it
+/// would keep itself firing.
 const EXEMPT: [&str; 4] = [BuiltIn::UNDELIVERED.name, "Watchdog", "DeadMansSwitch", "InfoInhibitor"];
 
 /// Age from which an alert counts as undelivered while its notifications fail.
@@ -46,6 +47,7 @@ impl AlertmanagerState {
             let problem = format!("{}; its alerts go to {others}", setup.why_skipped(&skipped[0]));
             self.report_skipped(&group.id.receiver, example, problem, now_ns).await;
         }
+        // A later escalation step may still reach somebody.
         if *has_next_step {
             return;
         }
@@ -121,8 +123,8 @@ impl Setup {
 }
 
 impl Alertmanager {
-    /// People in rotations, escalations and present or future overrides who will be skipped, and overrides that have lost their
-    /// schedule.
+    /// Lists problems of the on-call setup: people in rotations, escalations and current or future overrides
+    /// who would be skipped, and overrides whose schedule no longer exists.
     pub fn on_call_problems(&self) -> Vec<String> {
         let (setup, now_ns) = (self.setup(), self.shared.environment.clock.now_ns());
         let (overrides, schedules) =
@@ -139,7 +141,8 @@ impl Alertmanager {
         }
         let skipped = duties.into_iter().filter(|(_, person)| !setup.can_take_shift(person));
         let skipped = skipped.map(|(name, person)| format!("{name}: {}", setup.why_skipped(person)));
-        // Imported shifts, which have a level, would keep the warning for a year after a schedule was removed on purpose.
+        // Only manual overrides count. Imported shifts, which have a `level`, would keep the warning for a
+        // year after a schedule was removed on purpose.
         let by_hand = overrides.iter().filter(|entry| entry.ends_ns > now_ns && entry.level.is_none());
         let lost: BTreeSet<_> =
             by_hand.map(|entry| &entry.schedule).filter(|name| !schedules.contains_key(*name)).collect();

@@ -1,6 +1,11 @@
-//! Finds out whether the service of a silent selector still sends data, and which name has replaced the one
-//! in the selector. Each condition is left out in turn, and the rows that then match are compared before and
-//! after the last match.
+//! Finds out whether the service behind a selector that no longer matches still sends data, and whether a new
+//! name has replaced one in the selector.
+//!
+//! `find` identifies the service from the last matches (`service_of`), and checks whether it has sent
+//! anything since. `relaxations` then leaves out each condition in turn, and `candidates` compares the fields
+//! of the matching rows before and after the last match. The new name or value with the highest similarity
+//! score wins. For example, if `status="error"` has stopped matching and `failed` is the only new value of
+//! `status`, that value is reported.
 
 use super::pauses::PAUSE_NS_MAX;
 use super::reader::{Fields, Reader, VALUES_MAX, parts};
@@ -15,10 +20,10 @@ use query::logql::reserved_labels::ERROR_LABEL;
 use query::promql::parse::ast::METRIC_NAME;
 use std::collections::BTreeSet;
 
-/// Longest rollout, in which old and new names are sent side by side.
+/// Maximum duration of a rollout, during which old and new names are sent side by side.
 const ROLLOUT_NS: i64 = 45 * MINUTE_NS;
 
-/// A counter that increases during less than this much of a day is taken to count rare events.
+/// A counter that increases for less than this total time in a day is taken to count rare events.
 const RARE_NS_MAX: i64 = 60 * MINUTE_NS;
 
 /// Minimum similarity score at which two names count as similar.
@@ -44,7 +49,8 @@ pub(super) struct Change {
 }
 
 pub(super) struct Renaming {
-    /// Clause that names what is new, and when it began.
+    /// A clause for the message that names what is new and when it began, such as `status="failed" began
+    /// later`.
     pub text: String,
     /// Whether the new name resembles the old name, rather than merely being the only new one.
     pub is_similar: bool,
@@ -67,13 +73,17 @@ pub(super) async fn find(
     quotes_lines: bool,
 ) -> Result<Option<Change>> {
     let until = |end_ns: i64| TimeRange::new(end_ns - PAUSE_NS_MAX, end_ns);
+    // The three ranges that are compared: `last` ends with the last match, `before` ends before a rollout
+    // could have begun, and `after` is the most recent time.
     let (last, before) = (until(last_ns + 1), until(last_ns - ROLLOUT_NS));
-    // A service that shuts down sends its last rows after the last match.
+    // `after` begins no earlier than halfway since the last match, because a service that shuts down still
+    // sends some rows after it.
     let after = TimeRange::new((last_ns + (now_ns - last_ns) / 2).max(now_ns - PAUSE_NS_MAX), now_ns);
     if selector.signal.has_series() && are_targets_down(reader, selector, last_ns, after).await? {
         return Ok(None);
     }
     let (service, of_service) = service_of(reader, selector, last).await?;
+    // `sender` selects any data that the service itself sends.
     let mut sender = selector.filtered(&Condition::selects_sender);
     sender.conditions.extend(of_service.clone());
     if selector.signal.has_series() {
@@ -102,6 +112,7 @@ pub(super) async fn find(
     let Some((candidate, relaxed)) = best else {
         return Ok(sends.then_some(Change { service, renaming: None }));
     };
+    // Find out when the candidate first appeared. The earlier time is tested last, so it takes precedence.
     let mut when = "later";
     for (end_ns, text) in
         [(last_ns + MINUTE_NS + 1, "in the same minute"), (last_ns - MINUTE_NS, "shortly before")]
@@ -116,8 +127,9 @@ pub(super) async fn find(
     Ok(Some(Change { service, renaming: Some(Renaming { text, is_similar }) }))
 }
 
-/// Whether a target that sent the last matches is reported as down in `range`, and none of them is healthy. The exporter of a
-/// stopped database still sends metrics about itself, which do not show that the database sends.
+/// Whether a scrape target that sent the last matches is reported as down in `range`, and none of those
+/// targets is healthy. This check is needed because the exporter of a stopped database still sends metrics
+/// about itself, which would make the database look alive.
 async fn are_targets_down(
     reader: Reader<'_>,
     selector: &Selector,
@@ -132,9 +144,9 @@ async fn are_targets_down(
     Ok(!reader.active_times_ns(&query, range).await?.is_empty())
 }
 
-/// Whether `candidate` may be another rare error that occurred first after a restart, rather than a new name. Counters of rare
-/// errors have similar names, and appear only with their first event. A counter that is sent with the value 0 is not of that
-/// kind.
+/// Whether `candidate` may be the counter of another rare error, which first occurred after a restart, rather
+/// than a new name. Such counters have similar names, and appear only with their first event. The answer is
+/// no if the candidate was exported with the value 0, or if the old counter did not count rare events.
 async fn is_other_rare_event(
     reader: Reader<'_>,
     selector: &Selector,
@@ -184,7 +196,8 @@ async fn service_of(
     Ok(("its sender".to_owned(), None))
 }
 
-/// Fields that may have been renamed, each with a selector that would match the renamed rows.
+/// Returns the fields that may have been renamed, each with a selector that would match the renamed rows.
+/// `sender` selects all data of the service, and is `None` if the service is silent.
 fn relaxations<'a>(
     selector: &'a Selector,
     of_service: Option<&Condition>,
@@ -236,6 +249,8 @@ fn candidates(field: &str, old: &BTreeSet<String>, before: &Fields, now: &Fields
             }
         }
     }
+    // The field itself has disappeared, so look for a new field. One that has taken over an old value, or
+    // that shows a parse error, qualifies whatever its name.
     if !old.is_empty() && values.is_empty() {
         for (name, values) in now.iter().filter(|(name, _)| !before.contains_key(*name)) {
             let is_heir = name == ERROR_LABEL || !old.is_disjoint(values);

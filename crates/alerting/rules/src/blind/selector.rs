@@ -1,4 +1,9 @@
-//! Selectors of all three languages as lists of conditions, which can be left out one by one.
+//! Represents the selectors of PromQL, LogQL and TraceQL queries as lists of conditions, which can be left
+//! out one by one.
+//!
+//! `all_of` extracts the selectors from a query, and `Display` turns one back into query text. For example,
+//! `{service_name="api"} | json | status>=500` consists of a `Matcher`, a `Transformation` and a
+//! `LabelFilter`. `Selector::broad` and `Selector::with_any_values` derive wider selectors.
 
 use crate::expression::operands;
 use base::Result;
@@ -117,6 +122,7 @@ impl Condition {
         let is_reserved = field.starts_with("__");
         match self {
             _ if field == TEXT => None,
+            // The metric name, other reserved labels and the sender keep their values.
             _ if is_reserved || self.selects_sender() => Some(self.clone()),
             Self::Matcher(matcher) => match signal {
                 Signal::Line => Some(self.clone()),

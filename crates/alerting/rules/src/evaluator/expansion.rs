@@ -71,6 +71,8 @@ impl Reservation<'_> {
     fn add_to_half(&mut self, more: usize, used_bytes: u64) -> Result<()> {
         let before = self.charge.bytes();
         let growth = (self.bytes.saturating_add(more) as u64).saturating_sub(before);
+        // Test the limit by briefly charging enough to double the tenant's new total, then keep only the real
+        // growth.
         self.charge.grow(used_bytes.saturating_add(2 * growth))?;
         self.charge.set(before + growth);
         self.add(more)
@@ -177,6 +179,8 @@ impl Expansion<'_> {
     ) -> Result<ExpandedAlerts> {
         let (labels, count, evaluator) = (Arc::new(labels), self.samples.len(), self.evaluator);
         let mut expanded = ExpandedAlerts { texts: Vec::with_capacity(count), truncated: None };
+        // `shortage` is set once memory has run short, and holds the reduced byte limit per alert and the
+        // reason to report.
         let (mut bytes_left, mut shortage) = (RULE_BYTES_MAX, None::<(usize, String)>);
         self.spent = Duration::ZERO;
         while expanded.texts.len() < count {
@@ -184,6 +188,7 @@ impl Expansion<'_> {
             let (bytes_max, reason) = self.allowance(bytes_left / (count - from), shortage.as_ref());
             let (annotations, bytes) =
                 self.next(from, &self.annotation_job(labels.clone(), bytes_max)).await?;
+            // The minimum size of the annotations was already charged with the labels.
             let more = bytes.saturating_sub(annotations.len() * self.templates.annotation_bytes_min());
             // Long annotations leave half of the memory free, for the alerts of other rules.
             let added = if more > annotations.len() * SHORT_BYTES {
@@ -191,6 +196,8 @@ impl Expansion<'_> {
             } else {
                 memory.add(ANNOTATION_COPIES * more)
             };
+            // Repeat the job with a smaller limit: first `SHORT_BYTES`, then 0. The output for 0 is accepted
+            // in any case.
             if let Err(error) = added {
                 let shorter = if bytes_max > SHORT_BYTES { SHORT_BYTES } else { 0 };
                 shortage = Some((shorter, format!("memory is short: {error}")));
@@ -247,7 +254,12 @@ impl Expansion<'_> {
         })
     }
 
-    /// Expands the sample at `from` and some of the next ones. Returns their output with its size.
+    /// Expands the sample at `from` and as many following ones as fit into one job. Returns their output with
+    /// its size.
+    ///
+    /// Templates run synchronously and cannot wait for a query. A job therefore records the queries that it
+    /// lacks. These are evaluated here, and the job is repeated if it produced nothing, for at most
+    /// `QUERY_ROUNDS_MAX` rounds.
     async fn next<T: Send + 'static>(&mut self, from: usize, expand: &Expand<T>) -> Result<(Vec<T>, usize)> {
         let (evaluator, ts_ns) = (self.evaluator, self.ts_ns);
         let mut round = 0;

@@ -1,6 +1,10 @@
-//! Rules that read the results of recording rules. The series of a frozen rule only seem to be absent, so its readers freeze, too.
+//! Spreads a freeze from a recording rule to the rules that read its results. A frozen rule records nothing,
+//! so its readers would wrongly conclude that its series are absent.
 //!
-//! Another node may evaluate the reader. So a group announces its frozen recording rules in the metric [`RULE_FROZEN`].
+//! Another node may evaluate the reader, so each group announces its frozen recording rules in the metric
+//! [`RULE_FROZEN`] (`announce_frozen`). A sample's value is the Unix time, in seconds, until which the
+//! announcement holds. Other groups query that metric (`frozen_elsewhere`), and `frozen_input` decides
+//! whether a rule must freeze too.
 
 use super::freeze::freezes;
 use super::{GroupEvaluator, RULE_FROZEN, RULE_GROUP};
@@ -42,7 +46,8 @@ pub(super) struct FrozenRule {
 #[derive(Default)]
 pub(super) struct FrozenRules {
     known: Vec<FrozenRule>,
-    /// Why the frozen rules in other groups are unknown. Every rule in those groups then counts as frozen.
+    /// The error that prevented reading the announcements of other groups. Every rule in those groups then
+    /// counts as frozen.
     failure: Option<Error>,
 }
 
@@ -164,6 +169,8 @@ impl GroupEvaluator {
         let (expression, mut inputs) = (&reader.parsed().expression, Vec::new());
         let read = Vec::from_iter(frozen.known.iter().filter(|known| known.is_read_by(expression)));
         for tenant in &reader.group.source_tenants {
+            // The callback always returns false, so that `any_read_by` visits every rule that the expression
+            // reads.
             self.environment.shares.of(tenant).records.any_read_by(expression, |input| {
                 let may_be_frozen = || {
                     read.iter().any(|known| known.is(input))
@@ -181,8 +188,9 @@ impl GroupEvaluator {
         has_all.then_some(inputs)
     }
 
-    /// Writes the results of earlier rules if `rule` may read them, or if many are waiting. `stored` remembers a failure for the
-    /// rest of the evaluation, so that a store that is down is not tried again.
+    /// Flushes the results of earlier rules if `rule` may read them, or if many are waiting. `stored`
+    /// remembers a failure for the rest of the evaluation, so that a store that is down is not tried again.
+    /// Returns an error if `rule` names a metric whose newest samples could not be stored.
     pub(super) async fn write_inputs_of(&mut self, rule: &ParsedRule, stored: &mut Result<()>) -> Result<()> {
         let is_down = stored.is_err() && self.recorder.is_failing();
         let is_read = self.recorder.metric_names().any(|name| rule.expression.may_read(name));

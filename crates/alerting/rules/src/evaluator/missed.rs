@@ -1,4 +1,10 @@
-//! Makes up for missed evaluations: after a restart or a freeze, or when an evaluation took longer than the interval.
+//! Makes up for missed evaluations: after a restart or a freeze, or when an evaluation took longer than the
+//! interval.
+//!
+//! `add_missed` notes the times that the whole group missed, and `add_gap` those of one frozen rule.
+//! `make_up_missed` later runs each rule as a range query over these times (`evaluate_range`). Recording
+//! rules backfill their samples. Alerting rules only move back the start of their pending alerts
+//! (`extend_alerts`).
 
 use super::freeze::Freeze;
 use super::{GroupEvaluator, series_bytes};
@@ -41,6 +47,7 @@ impl GroupEvaluator {
             return;
         }
         self.metrics.count_missed((last_ns - first_ns) / step_ns + 1);
+        // Only the most recent evaluations, within the outage tolerance, are made up for.
         let tolerance_ns = self.environment.outage_tolerance_ns.min(STEPS_MAX.saturating_mul(step_ns));
         let skipped = (last_ns - tolerance_ns - first_ns).max(0) / step_ns;
         let start_ns = first_ns + skipped * step_ns;
@@ -166,6 +173,8 @@ impl GroupEvaluator {
         let last_ns = steps.end_ns - offset_ns;
         let (mut samples, mut starts) = (Vec::new(), Vec::new());
         for MetricSeries { labels, points } in series {
+            // Only series that still had a result at the last step matter. Their start is the first step of
+            // the unbroken run that ends there.
             let Some((_, value)) = points.last().filter(|(ts_ns, _)| *ts_ns == last_ns).cloned() else {
                 continue;
             };

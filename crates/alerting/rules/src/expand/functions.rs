@@ -1,4 +1,8 @@
-//! Functions that templates of rules can call, with the rules of Prometheus.
+//! The functions that rule templates can call. They behave as in Prometheus.
+//!
+//! Each entry of `FUNCTIONS` gives the name, the types of the fixed parameters, the type of the variadic
+//! parameter if there is one, and the implementation. In rule templates, `context.line` holds the external
+//! URL.
 
 use super::ResultSample;
 use base::{Error, Result};

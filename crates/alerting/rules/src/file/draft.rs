@@ -1,5 +1,5 @@
-//! A group from a client before its SLOs become rules and its expressions are parsed. Limits are checked at this stage, because
-//! the next one can take a thousand times the memory of the request.
+//! A rule group from a client, before its SLOs are expanded into rules and its expressions are parsed. Limits
+//! are checked at this stage, because parsing can take a thousand times the memory of the request.
 
 use super::size::{GroupSize, SizeCounter};
 use super::slo::{RULES_PER_SLO, SLO_TARGET};
@@ -24,7 +24,8 @@ impl GroupDraft {
     /// Reads the YAML of a group.
     ///
     /// # Errors
-    /// [`base::ErrorKind::Invalid`] for other texts, [`base::ErrorKind::Limit`] for one that expands too much.
+    /// [`base::ErrorKind::Invalid`] if `text` is not a rule group, and [`base::ErrorKind::Limit`] if it
+    /// expands too much.
     pub fn decode(text: &str) -> Result<Self> {
         let group: WithLocation<raw::Group> = config::yaml::from_str(text)
             .map_err(|error| Error::invalid(format!("unable to decoded rule group: {}", error.message())))?;
@@ -46,10 +47,10 @@ impl GroupDraft {
         self.0.value.interval.filter(|interval| !interval.is_zero())
     }
 
-    /// The numbers of rules and SLOs, without the rest of the size.
+    /// Counts the rules and SLOs. The other fields of the result are 0.
     pub fn counts(&self) -> GroupSize {
         let (rules, slos) = (self.0.value.rules(), self.0.value.slos().len());
-        // The API returns an SLO as its rules, and clients send them back.
+        // The API returns an SLO as its generated rules, and clients send those back, so count such SLOs too.
         let expanded = rules.iter().filter(|rule| rule.value.record.as_deref() == Some(SLO_TARGET)).count();
         GroupSize { rules: rules.len() + RULES_PER_SLO * slos, slos: slos + expanded, ..GroupSize::default() }
     }

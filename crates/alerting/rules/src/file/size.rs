@@ -1,5 +1,6 @@
-//! Estimates of the memory that a group takes when it is parsed and evaluated. They read only texts, so that a group can be
-//! rejected before its regular expressions are compiled.
+//! Estimates the memory that a rule group takes when it is parsed and evaluated. Only its texts are scanned,
+//! so that a group can be rejected before its regular expressions are compiled. The constants below are
+//! estimates in bytes, unless their names say otherwise.
 
 use super::slo::SLO_TARGET;
 use super::{Rule, RuleGroup};
@@ -19,14 +20,15 @@ const RULE_BYTES: u64 = 900;
 /// Copies of a text: as written, with the labels of the group, as parsed, and as YAML.
 const TEXT_COPIES: u64 = 4;
 
-/// The two copies of a map of labels or annotations, each with one node, and each entry in it.
+/// The overhead of a map of labels or annotations (two copies, each with one tree node), and of each entry in
+/// it.
 const MAP_BYTES: u64 = 1200;
 const ENTRY_BYTES: u64 = 200;
 
 /// A name, number or text in an expression, with its node in the syntax tree.
 const TOKEN_BYTES: u64 = 150;
 
-/// A template with the variables that all templates have, a command in it, and an operand.
+/// The overhead of a template with its predefined variables, of each command in it, and of each operand.
 const TEMPLATE_BYTES: u64 = 5000;
 const COMMAND_BYTES: u64 = 500;
 const OPERAND_BYTES: u64 = 100;
@@ -34,7 +36,8 @@ const OPERAND_BYTES: u64 = 100;
 /// A use of a regular expression with its caches. Equal expressions share their program.
 const REGEX_USE_BYTES: u64 = 1500;
 
-/// Largest estimate of a program that is shared. Larger ones are compiled for each use.
+/// Maximum estimated size of a compiled program that equal expressions share. Larger programs are compiled
+/// for each use.
 const SHARED_PROGRAM_BYTES_MAX: u64 = 64 << 10;
 
 /// The measures of a group that have limits.
@@ -45,7 +48,7 @@ pub struct GroupSize {
     pub slos: usize,
     /// Estimated memory.
     pub bytes: u64,
-    /// Keys, values, lists and maps in the YAML of the group, at most.
+    /// Upper bound on the number of keys, values, lists and maps in the group's YAML.
     pub yaml_nodes: u64,
 }
 
@@ -99,6 +102,8 @@ impl SizeCounter {
         self.size.yaml_nodes += (13 + 2 * (rule.labels.len() + rule.annotations.len())) as u64;
     }
 
+    /// Estimates the memory of a parsed expression with a rough scan that charges for each word, `(` and `-`.
+    /// A string that follows `~`, as in `=~` or `!~`, is charged as a regular expression.
     fn expression_bytes(&mut self, text: &str) -> u64 {
         let is_word = |byte: u8| byte.is_ascii_alphanumeric() || matches!(byte, b'_' | b':' | b'.');
         let (mut bytes, mut rest, mut previous) = (text_bytes(text), text.as_bytes(), b' ');

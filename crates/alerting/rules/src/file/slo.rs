@@ -1,4 +1,12 @@
-//! SLOs. Each expands to rules that record its error budget and alert when the budget burns too fast.
+//! Expands an SLO into Prometheus rules that record its error budget, and alert when the budget burns too
+//! fast.
+//!
+//! `Slo::rules` generates six recording rules (the request and error rates, the target, the remaining budget,
+//! and the error ratios for each alert) and three alerts (fast burn, slow burn and no data).
+//!
+//! The burn alerts test a long and a short window together. For example, spending 2 % of a 30-day budget in
+//! one hour is a burn rate of 14.4. With a target of 99.9 %, that condition holds while more than 1.44 % of
+//! the requests are bad over both the last hour and the last 5 minutes.
 
 pub(crate) mod owner;
 
@@ -19,11 +27,13 @@ pub const SLO_TARGET: &str = "slo:target:ratio";
 pub(crate) const ERROR_RATE: &str = "slo:errors:rate5m";
 const BUDGET_LEFT: &str = "slo:budget_left:ratio";
 
-/// Shares of bad requests in the windows of each alert. They are two metrics, so that the fast alert needs no data of earlier days.
+/// Metrics with the error ratios in the windows of each alert. They are separate, so that the fast alert
+/// needs no data from earlier days.
 const FAST_RATIO: &str = "slo:fast:error_ratio";
 const SLOW_RATIO: &str = "slo:slow:error_ratio";
 
-/// Label of the rates and ratios with a hash of what the SLO counts. It keeps the alerts of SLOs with one name apart.
+/// The label that holds a hash of what the SLO measures, on its rates and ratios. It keeps the alerts of
+/// equally named SLOs apart.
 const SLI: &str = "sli";
 
 /// Label of the rates of a latency SLO with its threshold in seconds.
@@ -36,7 +46,7 @@ const RATE_RANGE: Period = Period(5 * MINUTE_NS);
 
 pub const RULES_PER_SLO: usize = 9;
 
-/// Maximum number of copies of a name, and of a selector, in these rules.
+/// Upper bounds on how often a name, and a selector, is repeated in the generated rules.
 const NAME_COPIES_MAX: usize = 80;
 const SELECTOR_COPIES_MAX: usize = 64;
 
@@ -243,7 +253,8 @@ impl Slo {
         }
     }
 
-    /// Expression for the shares of bad requests in all windows of `burns`, which the label `over` names.
+    /// Returns an expression with one series for each long and short window of `burns`. Its value is the
+    /// error ratio, and its label `over` names the window.
     fn error_ratios(&self, burns: [(f64, i64); 2]) -> String {
         let ratios = burns.into_iter().flat_map(|(_, range_ns)| windows(range_ns)).map(|range| {
             let (ratio, over) = (self.error_ratio(range), range.prometheus_text());

@@ -6,7 +6,7 @@ use model::{Labels, Tenant};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// Memory of the alerts in a queue. The queues of all Alertmanagers share their alerts.
+/// Memory limit for the alerts in one queue. The queues of all Alertmanagers share the same alerts in memory.
 const QUEUE_BYTES_MAX: usize = 64 << 20;
 
 /// Size after which a batch ends.
@@ -35,7 +35,7 @@ impl QueuedAlert {
 #[derive(Debug)]
 pub struct AlertQueue {
     capacity: usize,
-    /// Number of the next alert.
+    /// The sequence number for the next alert.
     next: u64,
     len: usize,
     bytes: usize,
@@ -97,7 +97,7 @@ impl AlertQueue {
         while self.pop(tenant).is_some() {}
     }
 
-    /// Takes up to `count` of the oldest alerts, all of one tenant.
+    /// Takes a batch of up to `count` alerts, oldest first, from the tenant that has the oldest alert.
     pub fn take(&mut self, count: usize) -> Vec<Arc<QueuedAlert>> {
         let oldest = self.tenants.iter().min_by_key(|(_, queue)| queue.alerts.keys().next());
         let Some(tenant) = oldest.map(|(tenant, _)| tenant.clone()) else { return Vec::new() };

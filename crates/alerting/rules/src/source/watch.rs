@@ -32,7 +32,7 @@ pub struct FileWatch {
     has_checked: bool,
 }
 
-/// The contents of a file, where `None` means that it does not exist.
+/// The state of one rule file. A content of `None` means that the file does not exist.
 #[derive(Debug, Default)]
 struct WatchedFile {
     in_force: Option<Content>,
@@ -44,13 +44,16 @@ struct WatchedFile {
 }
 
 impl FileWatch {
-    /// Reads all files, and returns their rules unless nothing has changed since the previous call. Waits for the disk.
+    /// Reads all files, and returns their rules; `None` if nothing has changed since the previous call.
+    /// Blocks on disk I/O.
     pub fn check(&mut self, files: &RuleFiles, trigger: Trigger) -> Option<LoadedFiles> {
         let mut seen = BTreeMap::from_iter(files.texts());
         let mut has_changed = !std::mem::replace(&mut self.has_checked, true);
         // There are no previous contents to keep, so holding the change back would report that there are no
         // rules.
         let trigger = if self.files.is_empty() { Trigger::Reload } else { trigger };
+        // Collect the fixed prefix of each path or pattern that could not be read. A known file with such a
+        // prefix that is absent from the listing may still exist, so it keeps its rules.
         let mut unreadable = Vec::new();
         for (id, content) in &seen {
             self.files.entry(id.clone()).or_default();
@@ -102,6 +105,8 @@ impl WatchedFile {
         let (is_stable, is_in_force) = (content == self.last_seen, content == self.in_force);
         let is_emptied = content.as_ref().is_some_and(is_empty)
             && self.in_force.as_ref().is_some_and(|old| !is_empty(old));
+        // A change takes effect when it is stable or a reload asks for it. A file that was emptied, or that
+        // keeps changing, waits for `HELD_CHECKS_MAX` checks.
         let is_complete = !is_emptied && (is_stable || trigger == Trigger::Reload);
         let is_new = !is_in_force && (is_complete || self.held_checks >= HELD_CHECKS_MAX);
         if is_new {

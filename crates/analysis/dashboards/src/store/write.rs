@@ -1,4 +1,8 @@
 //! Saves and deletes documents within the limits of their tenant.
+//!
+//! `write` repeats `try_write` until no other node interferes. Each attempt reads the current version, checks
+//! permissions and limits, and replaces exactly that version. A deletion writes an empty document, which
+//! `remove_deleted` purges once there are too many. Each write of a dashboard is also added to its history.
 
 use super::index::State;
 use super::{Author, Kind, TenantDashboards, Version, WriteError, history, valid_name};
@@ -59,7 +63,8 @@ impl TenantDashboards {
     ///
     /// # Errors
     /// [`ErrorKind::Conflict`] for a provisioned dashboard, [`ErrorKind::Limit`] for growth beyond a limit of the tenant,
-    /// [`WriteError::Outdated`] if somebody else was faster, [`WriteError::Forbidden`] outside the folders of the caller.
+    /// [`WriteError::Outdated`] if the current version is not `expected`, [`WriteError::Forbidden`] outside
+    /// the folders of the caller.
     pub fn write<'a>(
         &'a self,
         kind: Kind,
@@ -78,6 +83,8 @@ impl TenantDashboards {
             let full_name = self.objects.full(&kind.path(valid_name(name)?));
             self.refresh_usage().await?;
             let _copies = self.reserve_copies(kind, name, content).await?;
+            // Only `WriteError::Other` is passed to `change` as an error. Other rejections travel inside its
+            // result, hence the `??` below.
             let attempt = |turn| async move {
                 match self.try_write(turn, kind, name, expected, content).await {
                     Err(WriteError::Other(error)) => Err(error),
@@ -117,6 +124,7 @@ impl TenantDashboards {
             self.check_unreserved(kind, name)?;
         }
         self.check_write(kind, name, present.as_ref(), content).await?;
+        // An expected version of 0 also accepts a deleted document, which keeps its version number.
         if expected.is_some_and(|expected| expected != version && (expected != 0 || present.is_some())) {
             let text = format!("somebody else changed the {} {name:?}; read it again", kind.name());
             return Err(WriteError::Outdated(Error::new(ErrorKind::Conflict, text)));

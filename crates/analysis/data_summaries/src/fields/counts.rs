@@ -1,4 +1,8 @@
-//! Counts of the values of fields in two selections, and the distance between them.
+//! Counts the values of each field in two selections of rows, and measures how much their distributions
+//! differ.
+//!
+//! For example, if `status` is `500` in 80 % of the first selection and in 10 % of the second, and `200` in
+//! all other rows, the field differs by (0.7 + 0.7) / 2 = 0.7.
 
 use crate::Notes;
 use hashbrown::HashMap;
@@ -107,7 +111,8 @@ impl FieldCounts {
         field.values.entry_ref(value).or_insert([0, 0])[side] += 1;
     }
 
-    /// Returns the fields with up to `values_max` values each, leaving out fields that hold ids.
+    /// Returns the fields with up to `values_max` values each, leaving out fields that hold ids. The fields
+    /// that differ most come first, or the most common ones if the second selection is empty.
     pub fn into_fields(self, values_max: usize) -> Vec<FieldValues> {
         let rows = self.rows;
         let has_second = rows[1] > 0;
@@ -133,13 +138,14 @@ impl Field {
         self.values.values().flatten().sum()
     }
 
-    /// Whether nearly every row has a value of its own.
+    /// Whether the field looks like an id: it has many distinct values, which on average occur in fewer than
+    /// two rows each.
     fn is_id(&self) -> bool {
         self.values.len() >= ID_VALUES_MIN && self.values.len() as u64 * 2 > self.total()
     }
 
-    /// Half the sum of the differences of shares. Rows without the field count as one more value, and so do all rare values
-    /// together.
+    /// The total variation distance between the selections: half the sum of the differences between the
+    /// values' shares. Rows without the field count as one more value, and so do all rare values together.
     fn difference(&self, rows: [u64; 2]) -> f64 {
         let share = |count: u64, side: usize| count as f64 / rows[side].max(1) as f64;
         let (mut sum, mut rare, mut with_field) = (0.0, [0.0, 0.0], [0.0, 0.0]);

@@ -1,4 +1,4 @@
-//! Plans a sample that is spread over a range as the matching rows are.
+//! Plans a sample whose rows are distributed over a time range in the same way as all matching rows.
 //!
 //! A query returns only the newest rows of its range. The matches are therefore counted over time first. The range is then divided
 //! into parts with similar counts, and each part contributes rows in proportion to its count.
@@ -19,7 +19,7 @@ const PARTS: u64 = 16;
 /// Counting one selection may take `query_timeout` divided by this number, which leaves most of the time for the samples.
 const COUNTS_PER_TIMEOUT: u32 = 6;
 
-/// Awaits `counts` for a part of `query_timeout`; without a limit if that is zero.
+/// Awaits `counts` for at most a fraction of `query_timeout`, or without a limit if that is zero.
 pub async fn count_in_time(
     query_timeout: Duration,
     counts: impl Future<Output = Result<Vec<Series>>>,
@@ -99,6 +99,8 @@ impl Sample {
     fn proportional_parts(&self, windows: &[(i64, u64)], total: u64) -> Vec<Part> {
         let rows_for = |matches: u64| (matches.saturating_mul(self.rows_max as u64) / total) as usize;
         let (mut parts, mut start_ns) = (Vec::new(), self.range.start_ns);
+        // `before` counts the matches in earlier parts, and `own` those in the current one. Each limit is a
+        // difference of cumulative shares, so rounding loses no rows overall.
         let (mut before, mut own) = (0_u64, 0_u64);
         for (at, &(last_ns, count)) in windows.iter().enumerate() {
             own += count;

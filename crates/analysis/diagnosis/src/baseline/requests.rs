@@ -1,7 +1,10 @@
-//! Finds requests that have been failing or slow since before the grid began.
+//! Finds requests that have been failing or slow since before the diagnosed time range began, by comparing
+//! them with the day before.
 //!
-//! The totals of the day before become one more step of each series, after the end of the grid. An episode with that step as its baseline
-//! is followed to its cause like any other.
+//! `episode` tests each operation and service against the earlier day's level. If any is worse,
+//! `append_totals` appends that day's totals to the request and call series as one extra step after the end
+//! of the grid. The episode uses that step as its baseline, so it can be followed to its cause like any
+//! other.
 
 use super::{Baseline, age_days, same_subject};
 use crate::change::{Episode, SIGNIFICANCE_STRONG, contrast_of_shares};
@@ -82,7 +85,9 @@ fn level(load: &Load, sign: Kind, steps: &Range<usize>) -> Option<f64> {
     (count >= PART_REQUESTS_MIN && !sums.is_empty()).then(|| total(sums, steps) / count)
 }
 
-/// Returns the first step of a problem that lasts through the final parts of `data`.
+/// Returns the first step of a problem that lasts to the end of `data`. `data` is divided into `PARTS` parts,
+/// and `is_worse` must hold for each of the last `BAD_PARTS_MIN`. The exact step is then searched for from
+/// the last healthy part on.
 fn onset(load: &Load, data: &Range<usize>, is_worse: &dyn Fn(&Range<usize>) -> bool) -> Option<usize> {
     let bound = |part: usize| data.start + data.len() * part / PARTS;
     let healthy = (0..PARTS).rfind(|part| !is_worse(&(bound(*part)..bound(part + 1))));
@@ -126,6 +131,9 @@ fn episode(
         return None;
     }
     let (count, old_count) = (total(&load.count, steps), total(&old.count, &all));
+    // Failures are compared as shares. Without a count of slow spans, significance depends only on how many
+    // requests the earlier mean rests on. Otherwise the shares of slow spans are compared, where slow means
+    // above the geometric mean of the two days' durations.
     let significance = if sign == Kind::Errors {
         contrast_of_shares((usual * old_count, old_count), (total(&load.failed, steps), count))
             / load.unit_of_failures(&system.traces)
@@ -160,6 +168,8 @@ fn append_load(load: &mut Load, old: Option<&Load>, scale: f64) {
     append(&mut load.seconds, old.map(|old| &old.seconds), scale);
 }
 
+/// Appends the earlier day's totals as one extra step to the request and call series of every node. A series
+/// without a counterpart is scaled by its service's change in traffic, so that it appears unchanged.
 fn append_totals(system: &mut System<'_>, earlier: &System<'_>) {
     let count = |node: &Node| node.requests.count.iter().sum::<f64>();
     for id in 0..system.nodes.len() {

@@ -1,4 +1,9 @@
-//! Restarts, OOM kills, saturation and queue lag.
+//! Detects restarts, OOM kills, saturation and queue lag in metrics.
+//!
+//! `detect` groups the series by node and metric into a `Workload`, and dispatches on their kind. Restarts
+//! are grouped into crash loops (`restarts`). Gauges get a change test for each instance (`gauges`), plus
+//! checks for a resource that is already full or fills steadily, which that test misses. `describe` then
+//! decides whether an episode is harmful.
 
 use crate::change::{Episode, Noise, SIGNIFICANCE_MIN, SIGNIFICANCE_STRONG, Test, logarithms};
 use crate::observations::{Measure, MeasureKind};
@@ -76,6 +81,7 @@ pub fn confirm(system: &System<'_>, symptoms: &mut [Symptom]) {
         .filter(|one| one.chart.unit == Unit::Cores && one.severity >= CONTENTION_SEVERITY_MIN)
     {
         let own = &symptom.episode.steps;
+        // Slowness confirms the rise if it covers at least half of it, allowing for the delay of CPU samples.
         let is_felt = |steps: &Range<usize>| {
             2 * (steps.end + delay).min(own.end).saturating_sub(steps.start.max(own.start)) >= own.len()
         };
@@ -117,6 +123,7 @@ fn steady_rise(timeline: &Timeline, values: &[f64]) -> Option<Episode> {
     let first = values.iter().position(|value| !value.is_nan())?;
     let level = median(values, &[timeline.present()]);
     let (mut lowest, mut start) = (f64::INFINITY, timeline.steps);
+    // Go back from the newest value to find where the rise began.
     for (step, value) in values.iter().enumerate().skip(first + 1).rev() {
         // If the share has fallen before, the resource is freed from time to time, as memory is by garbage collection.
         if *value > lowest + SETBACK_SHARE_MAX {
@@ -128,6 +135,8 @@ fn steady_rise(timeline: &Timeline, values: &[f64]) -> Option<Episode> {
     }
     let (steps, rise) = (start..timeline.steps, level - lowest);
     let seconds = timeline.seconds_of(&steps);
+    // The rise must be at least as large as the remaining headroom, and reach the limit soon at its current
+    // rate.
     let is_filling = rise >= FILLING_SHARE_MIN.max(1.0 - level)
         && seconds >= FULL_SECONDS_MIN
         && (1.0 - level) / rise * seconds <= UNTIL_FULL_SECONDS_MAX;
@@ -144,7 +153,8 @@ pub fn longest_pause(run: &[usize]) -> usize {
     run.windows(2).map(|two| two[1] - two[0]).max().unwrap_or(0)
 }
 
-/// Builds the symptom for one of the [`loops`]. A repeating loop counts as ongoing until its next restart is overdue.
+/// Builds the symptom for one of the [`loops`], whose steps are `strikes`. If the loop `repeats`, it counts
+/// as ongoing until its next restart is overdue.
 pub fn of_loop(
     system: &System<'_>,
     node: usize,
@@ -253,7 +263,8 @@ impl Workload<'_> {
             let (_, floor, factor) = scale_of(measure.kind);
             let (sums, weights) = logarithms(&values, floor, &|_| 1.0);
             let mut episodes = Test::new(Noise::Gaussian, &sums, &weights, factor, timeline).episodes();
-            // A short peak is a start or a garbage collection, unless it is the newest value and the first of its kind.
+            // Ignore a short peak, which is a process start or a garbage collection, unless it includes the
+            // newest value and does not recur.
             let last = values.iter().rposition(|value| !value.is_nan()).unwrap_or(0);
             episodes.retain(|episode| {
                 let is_lasting = timeline.seconds_of(&episode.steps) >= LASTING_SECONDS_MIN;
@@ -284,6 +295,9 @@ impl Workload<'_> {
         }
     }
 
+    /// Builds the symptom for an episode of a gauge. A lasting episode is harmful if it is a queue backlog,
+    /// if a resource has become full, or if it is a large rise of CPU or memory in a node that has no request
+    /// or call data to show harm (`is_only_sign`).
     fn describe(&self, measure: &Measure, values: &[f64], episode: Episode) -> Symptom {
         let (timeline, name) = (&self.system.timeline, self.system.name(self.node));
         let (unit, floor, _) = scale_of(measure.kind);

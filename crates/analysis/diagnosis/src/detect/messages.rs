@@ -1,4 +1,8 @@
-//! Exceptions and log patterns that are new or more frequent, and crashes.
+//! Detects exceptions and log patterns that are new or more frequent, and crashes.
+//!
+//! `detect` first runs a change test on each pattern. It then tests each service's total of error lines, and
+//! reports a rise there only if no single pattern already accounts for half of it. An info pattern counts
+//! only if it has displaced the service's usual lines.
 
 use super::measures::{longest_pause, loops, of_loop};
 use crate::baseline::{Baseline, name_of};
@@ -25,6 +29,7 @@ pub fn detect(system: &System<'_>, baseline: &Baseline<'_>, symptoms: &mut Vec<S
         let is_problem = message.level != Level::Info || message.is_exception || message.is_crash;
         let Some(node) = system.node_id(&message.service) else { continue };
         let counts = system.timeline.counts(&message.count);
+        // Skip an info pattern unless it makes up most of the service's lines in some step.
         let is_most = |(own, all): (&f64, &f64)| 2.0 * own > *all;
         if !is_problem && !counts.iter().zip(&system.nodes[node].lines).any(is_most) {
             continue;
@@ -61,6 +66,7 @@ pub fn detect(system: &System<'_>, baseline: &Baseline<'_>, symptoms: &mut Vec<S
     }
     for (id, node) in system.services() {
         let mut errors = node.error_lines.clone();
+        // Client errors are not the service's fault, so they are subtracted from its total.
         let excused = client_errors.get(&id).into_iter().flatten();
         errors.iter_mut().zip(excused).for_each(|(count, excused)| *count = (*count - excused).max(0.0));
         for episode in episodes(system, id, &errors) {
@@ -76,7 +82,8 @@ pub fn detect(system: &System<'_>, baseline: &Baseline<'_>, symptoms: &mut Vec<S
     }
 }
 
-/// Whether a pattern has taken the place of the lines that a service used to write steadily. A new version may reword its lines.
+/// Whether a pattern has displaced the lines that a service used to write in every minute. It does not count
+/// after a deployment of the service, because a new version may reword its lines.
 fn displaces_usual_lines(system: &System<'_>, node: usize, counts: &[f64], episode: &Episode) -> bool {
     let (lines, (own_before, own)) = (&system.nodes[node].lines, episode.rates(counts));
     let (usual, rate) = episode.rates(lines);
@@ -162,7 +169,7 @@ fn of_message(
     symptom
 }
 
-/// Whether a message only says that something has failed, as "request failed" does.
+/// Whether a message is short and only says that something has failed, such as "request failed".
 fn is_vague(message: &Message) -> bool {
     !message.is_exception
         && message.text.split_whitespace().count() <= 3
@@ -187,8 +194,9 @@ fn crashes(system: &System<'_>, node: usize, message: &Message, counts: &[f64]) 
     loops(&system.timeline, counts).into_iter().map(describe).collect()
 }
 
-/// The baseline begins with the service's first data, because everything that a new service logs is new. For a service that logs
-/// only when something is wrong, the silence before counts as no errors.
+/// Returns the episodes in which `counts` rose. The baseline begins with the service's first data, because
+/// everything that a new service logs is new. For a service that logs only when something is wrong, the
+/// earlier silence counts as a baseline without errors.
 fn episodes(system: &System<'_>, node: usize, counts: &[f64]) -> Vec<Episode> {
     let (node, timeline) = (&system.nodes[node], &system.timeline);
     let (all, signals) = (0..timeline.steps, [&node.lines, &node.requests.count]);
@@ -202,6 +210,9 @@ fn episodes(system: &System<'_>, node: usize, counts: &[f64]) -> Vec<Episode> {
     Test::new(Noise::Poisson, counts, &weights, FACTOR, timeline).episodes()
 }
 
+/// Builds the symptom for a rise of log lines. `what` describes them, as in `logged 20 errors`. The rise is
+/// harmful if it is steep, is spread over time, and is large relative to the service's requests, or to its
+/// lines if it has no requests.
 fn describe(system: &System<'_>, node: usize, what: &str, counts: &[f64], episode: Episode) -> Symptom {
     let (name, timeline) = (system.name(node), &system.timeline);
     let usual = episode.rates(counts).0;

@@ -1,4 +1,9 @@
-//! Operations that vanish from the traces that had them. A request that returns early, or whose exception is caught, shows nothing else.
+//! Detects operations that vanish from the traces that used to have them. This is the only sign of a request
+//! that returns early, or whose exception is caught.
+//!
+//! For each operation, `detect` collects the operations that follow its successful spans (`continuations`),
+//! and runs a change test on the share of spans that lack each one. For example, it reports a `checkout` span
+//! that always had a `charge` child, and now lacks it in half of the traces.
 
 use crate::change::{Episode, Noise, SIGNIFICANCE_MIN, Test};
 use crate::observations::SpanKind;
@@ -27,9 +32,11 @@ pub fn detect(system: &System<'_>, symptoms: &mut Vec<Symptom>) {
             && !traces.is_call(*span)
             && traces.steps[*span] < system.timeline.settled
     };
+    // Pairs of an operation and a span, sorted so that the spans of each operation are adjacent.
     let mut parents: Vec<(usize, usize)> =
         traces.order.iter().copied().filter(is_judged).map(|span| (traces.operations[span], span)).collect();
     parents.sort_unstable();
+    // Each link is the operation of a child, the parent span, and the child span.
     let (mut links, mut next) = (Vec::new(), Vec::new());
     for parents in parents.chunk_by(|a, b| a.0 == b.0).filter(|parents| parents.len() >= SPANS_MIN) {
         links.clear();
@@ -106,7 +113,8 @@ fn with_examples(
     symptom
 }
 
-/// If the requests of several services end early after an answer of the same callee, blames that callee for wrong answers.
+/// If the requests of several services end early after a response from the same callee, blames that callee
+/// for wrong responses.
 fn blame_common_callees(symptoms: &mut [Symptom]) {
     let mut by_callee: BTreeMap<usize, Vec<usize>> = BTreeMap::new();
     for (index, symptom) in symptoms.iter().enumerate().filter(|(_, symptom)| !symptom.is_minor) {
@@ -126,7 +134,8 @@ fn blame_common_callees(symptoms: &mut [Symptom]) {
     }
 }
 
-/// The children of a span. A call counts also as the request that it leads to, because calls often share a name such as `POST`.
+/// Appends the children of `parent` to `next`. A client call also contributes the request that it leads to,
+/// because calls often share a name such as `POST`.
 fn continuations(traces: &Traces<'_>, parent: usize, next: &mut Vec<usize>) {
     for &child in traces.children(parent) {
         next.push(child);
@@ -136,6 +145,9 @@ fn continuations(traces: &Traces<'_>, parent: usize, next: &mut Vec<usize>) {
     }
 }
 
+/// Builds the symptom for an episode in which an operation is missing. `link` is an example of the parent
+/// span and the child span. Returns `None` if the operation was often missing before, only handled errors
+/// that have stopped, or the change is not significant.
 fn describe(
     system: &System<'_>,
     link: (usize, usize),

@@ -1,4 +1,8 @@
-//! Requests and calls that fail or are slow, and calls that multiply.
+//! Detects requests and calls that fail or are slow, and calls that multiply.
+//!
+//! `detect` runs `failures` and `slowness` on each service, operation and edge. For an edge to an
+//! instrumented server, only the time between client and server is tested for slowness, because the server's
+//! own time is tested at the server.
 
 use crate::change::{
     Episode, Noise, SIGNIFICANCE_MIN, SIGNIFICANCE_STRONG, Test, contrast_of_shares, logarithms, runs_of,
@@ -94,6 +98,9 @@ fn chronic_failures(system: &System<'_>, load: &Load, unit: f64) -> Option<Episo
     Some(Episode::new(steps, baseline, SIGNIFICANCE_STRONG))
 }
 
+/// Adds the symptoms for episodes in which `load` was slower. With spans, the share of slow requests is
+/// tested. With aggregates only, the logarithm of the mean duration is tested. A steady `climb` replaces the
+/// result if the test finds no strong ongoing episode.
 fn slowness(system: &System<'_>, subject: Subject, sign: Kind, load: &Load, symptoms: &mut Vec<Symptom>) {
     let (timeline, unit) = (&system.timeline, load.unit(&system.traces));
     let episodes = if load.slow.is_empty() {
@@ -127,6 +134,7 @@ fn slowness(system: &System<'_>, subject: Subject, sign: Kind, load: &Load, symp
         let is_multiplied =
             mean >= MULTIPLIED_FACTOR * usual && episode.during(&load.count) >= MULTIPLIED_REQUESTS_MIN;
         let is_clear = added >= CLEAR_SECONDS_MIN && mean >= CLEAR_FACTOR * usual;
+        // The minimum added time that counts as harmful. Brief or recurring slowness needs more.
         let least = match sign {
             Kind::QueueLag => WAIT_SECONDS_MIN,
             _ if episode.is_recurring || !is_lasting => ROUTINE_SECONDS_MAX,
@@ -146,8 +154,9 @@ fn slowness(system: &System<'_>, subject: Subject, sign: Kind, load: &Load, symp
     }
 }
 
-/// Divides an episode in which slight slowness, as on a busy host, surrounds or connects much worse phases. Its mean would describe
-/// none of them, and separate incidents would become one.
+/// Splits an episode into its worst phases, if slight slowness, as on a busy host, surrounds or connects
+/// them. Otherwise the episode's mean would describe none of the phases, and separate incidents would become
+/// one.
 fn phases(system: &System<'_>, load: &Load, episode: Episode) -> Vec<Episode> {
     let (usual, mean) = episode.levels(&load.seconds, &load.count);
     let is_bad = |step: usize| {
@@ -188,7 +197,8 @@ fn climb(system: &System<'_>, load: &Load) -> Option<Episode> {
     is_climbing.then(|| Episode::new(part(1).start..end, Some(part(0)), 2.0 * SIGNIFICANCE_STRONG))
 }
 
-/// Returns the number of traces per span in an episode. The spans of one trace are slow together, so they count as one observation.
+/// Returns the number of distinct traces in an episode divided by its number of spans, which scales down its
+/// significance. The spans of one trace are slow together, so they count as one observation.
 fn independence(system: &System<'_>, load: &Load, episode: &Episode) -> f64 {
     if load.slow.is_empty() {
         return 1.0;

@@ -15,7 +15,8 @@ use crate::timeline::{quantile, total};
 use crate::wording::{duration, number, window};
 use std::ops::Range;
 
-/// Returns the step ranges in which `holds` is true for the most recent sample. Each range ends with its last sample.
+/// Returns the step ranges in which `holds` is true, where a step without a sample (NaN) keeps the state of
+/// the previous sample. Each range ends with its last sample.
 fn times_of(values: &[f64], holds: impl Fn(f64) -> bool) -> Vec<Range<usize>> {
     let mut is_held = false;
     let flag = |value: &f64| {
@@ -38,6 +39,8 @@ impl Workload<'_> {
             .find(|one| total(&self.system.timeline.counts(&one.values), steps) > 0.0)
     }
 
+    /// Adds a symptom for each time in which a scrape target was down or a service was unavailable. A short
+    /// outage is reported only if it reaches the end of the data.
     pub fn outages(&self, symptoms: &mut Vec<Symptom>) {
         let (timeline, name) = (&self.system.timeline, self.system.name(self.node));
         for measure in &self.measures {
@@ -86,7 +89,8 @@ impl Workload<'_> {
         }
     }
 
-    /// The host of a target, if its own metrics and the services on it stopped while the target was down.
+    /// Returns the host of a target if the whole host seems to be down: in the second half of the outage, it
+    /// sent no metrics, and no service that runs only there handled requests.
     fn silent_host(&self, measure: &Measure, steps: &Range<usize>) -> Option<usize> {
         let host = self.system.nodes[self.node].processes.get(&measure.instance)?.places[0]?;
         let samples = self.host_samples.get(&host)?;
@@ -106,6 +110,7 @@ impl Workload<'_> {
         let first = self.system.first_data.min(timeline.steps);
         let early = first..(first + timeline.steps_in(FAULT_SECONDS_MIN)).min(timeline.steps);
         let usual = quantile(&mut counts[early].to_vec(), 0.5).max(0.0);
+        // Each range comes with a flag that says whether the faults are as old as the data.
         let mut times: Vec<_> =
             times_of(&counts, |count| count > usual).into_iter().map(|steps| (steps, false)).collect();
         if usual > 0.0 && counts[first..timeline.settled.max(first)].iter().all(|count| *count > 0.0) {

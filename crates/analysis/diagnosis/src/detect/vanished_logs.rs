@@ -1,7 +1,9 @@
 //! Detects log lines that used to accompany each request or call and are now missing, as when a caught exception skips the code after it.
 //!
-//! One log statement can produce several patterns, because its arguments differ. Patterns with a common prefix are therefore also judged
-//! together.
+//! One log statement can produce several patterns, because its arguments differ. The patterns are therefore
+//! sorted by their words, and a *family* is a range of patterns with a common prefix. `judge` splits families
+//! recursively until the line count of one matches a request or call count in the first half of the data.
+//! `compare` then looks for episodes in which the lines fall short of that count.
 
 use crate::change::{Episode, Noise, Test};
 use crate::observations::{Level, Message, Observations, Series};
@@ -26,9 +28,9 @@ struct Logger<'a> {
     node: usize,
     /// Sorted by their words.
     patterns: Vec<&'a Message>,
-    /// Length of the prefix that each pattern shares with the next one.
+    /// Number of leading words that each pattern shares with the next one.
     shared: Vec<usize>,
-    /// `sums[i]` has the lines of the first `i` patterns.
+    /// Prefix sums: `sums[i]` has the line counts of the first `i` patterns together.
     sums: Vec<Series>,
     /// The counts of the service's requests, of the requests of each operation, and of its calls to each callee. Each series
     /// comes with its total in `early`.
@@ -98,8 +100,9 @@ impl<'a> Logger<'a> {
         self.sums[family.end].iter().zip(&self.sums[family.start]).map(|(a, b)| a - b).collect()
     }
 
-    /// Judges a family of patterns as a whole, or else its subfamilies. `kin` has the line counts of the enclosing family, if its patterns
-    /// share a prefix.
+    /// Tests a family of patterns as a whole if it tracks one of the `references`, and otherwise tests its
+    /// subfamilies. `kin` has the line counts of the enclosing family if its patterns share a prefix, and is
+    /// empty otherwise.
     fn judge(&self, family: Range<usize>, kin: &[f64], symptoms: &mut Vec<Symptom>) {
         let lines = self.lines(&family);
         let count = total(&lines, &self.early);
@@ -119,6 +122,7 @@ impl<'a> Logger<'a> {
             return self.compare(&family, [&lines, kin], &followed, symptoms);
         }
         let Some(least) = least else { return };
+        // Split the family wherever neighbouring patterns share only the family's common prefix.
         let mut start = family.start;
         for last in family.clone().filter(|last| last + 1 == family.end || self.shared[*last] == *least) {
             self.judge(start..last + 1, if *least > 0 { &lines } else { &[] }, symptoms);

@@ -1,4 +1,8 @@
-//! Traffic that falls or surges, and data that stops.
+//! Detects traffic that falls or surges, and data that stops.
+//!
+//! All cases use `changes`, a Poisson change test that keeps only abrupt changes, so that the daily traffic
+//! curve is ignored. `detect` applies it to the whole system and to each service. `detect_absent` finds
+//! services that stopped too long ago for that test, by comparing with earlier days.
 
 use crate::baseline::{Baseline, mean, name_of};
 use crate::change::{Episode, Noise, Test};
@@ -66,6 +70,7 @@ pub fn detect_absent(system: &mut System<'_>, baseline: &Baseline<'_>, symptoms:
         |day: &&System<'_>| !day.observations.has_only_volumes && day.first_step() < day.timeline.steps;
     let days = Vec::from_iter(baseline.0.iter().filter(has_data).filter(|_| is_complete));
     let activity = |timeline: &Timeline, node: &Node| timeline.sum([&node.lines, &node.requests.count]);
+    // For each node, the days on which it was active throughout, with its rate per second on each.
     let mut steady = BTreeMap::<_, Vec<_>>::new();
     for (day, node) in days.iter().flat_map(|day| day.nodes.iter().map(move |node| (day, node))) {
         let counts = activity(&day.timeline, node);
@@ -98,7 +103,8 @@ pub fn detect_absent(system: &mut System<'_>, baseline: &Baseline<'_>, symptoms:
     }
 }
 
-/// Hosts and zones whose processes all stop logging. An autoscaler removes hosts too, so this is only evidence.
+/// Detects hosts and zones whose processes all stop logging. An autoscaler removes hosts too, so such a
+/// symptom is minor and serves only as evidence.
 pub fn detect_places(system: &System<'_>, instances: &[Instance], symptoms: &mut Vec<Symptom>) {
     let mut places: BTreeMap<usize, (Vec<f64>, BTreeSet<usize>)> = BTreeMap::new();
     for (id, node) in system.services() {
@@ -172,8 +178,8 @@ fn traffic(system: &System<'_>, node: usize, symptoms: &mut Vec<Symptom>) {
     }
 }
 
-/// Where requests are not counted, fewer lines are the only sign of less work. A changed setting can also reduce the lines, so
-/// this is not an incident.
+/// Detects a drop in the log lines of a service whose requests are not counted, for which this is the only
+/// sign of less work. A changed setting can also reduce the lines, so this is not an incident.
 fn fewer_lines(system: &System<'_>, node: usize, symptoms: &mut Vec<Symptom>) {
     let (timeline, lines) = (&system.timeline, &system.nodes[node].lines);
     if lines.is_empty() {
@@ -209,6 +215,8 @@ fn changes(timeline: &Timeline, (counts, unit): (&[f64], f64), first: usize, fac
     let weights = timeline.ones(first + 1..timeline.settled);
     let test = Test::new(Noise::Poisson, counts, &weights, factor, timeline);
     let mut episodes = Test { episode_steps: timeline.steps_in(PAUSE_SECONDS_MIN), unit, ..test }.episodes();
+    // Keep an episode only if the change shows between the windows right before and after its start, and the
+    // rate before it was steady.
     episodes.retain(|episode| {
         let (start, length) = (episode.steps.start, timeline.steps_in(ONSET_SECONDS).max(2));
         let rate = |steps: Range<usize>| ratio(total(counts, &steps), steps.len() as f64);

@@ -29,7 +29,7 @@ impl Group<'_> {
         format!("; {name} had problems {times} in the last {span}")
     }
 
-    /// The summary and the evidence.
+    /// Returns the finding's summary sentence, and the list of evidence for it.
     pub fn account(
         &self,
         system: &System<'_>,
@@ -86,6 +86,9 @@ impl Group<'_> {
         (summary, evidence)
     }
 
+    /// Appends the most frequent error and slow statement, then further symptoms up to `EVIDENCE_MAX` items,
+    /// and a note on simultaneous problems. Each chart title appears once, and each sign at most twice per
+    /// node.
     fn add_other_facts(&self, system: &System<'_>, evidence: &mut Vec<Evidence>) {
         let (lead, harm) = (self.lead, self.harm);
         let current =
@@ -143,7 +146,7 @@ fn during(system: &System<'_>, symptom: &Symptom) -> Evidence {
     Evidence { start_ms, end_ms, ..Evidence::default() }
 }
 
-/// Whether an error says more than that a request has failed, as `HTTP 500` does.
+/// Whether an error says more than that a request has failed. For example, `HTTP 500` does not.
 fn is_informative(error: &str) -> bool {
     const EMPTY_WORDS: [&str; 8] =
         ["http", "error", "status", "code", "internal", "server", "request", "failed"];

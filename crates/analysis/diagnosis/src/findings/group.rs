@@ -1,4 +1,9 @@
 //! Groups symptoms by cause and time, and chooses the symptoms that represent each group.
+//!
+//! `groups` joins the symptoms of one cause that are close in time. `Group::new` drops insignificant groups,
+//! and chooses a *lead*, which says what is wrong with the cause, and a *harm*, which says what users notice.
+//! For example, the lead may be OOM kills and the harm failed requests. `all` then merges the groups with the
+//! same cause and kind.
 
 use crate::explain::can_overload;
 use crate::report::{Kind, Unit};
@@ -45,7 +50,9 @@ pub struct Group<'a> {
     pub is_always_alike: bool,
 }
 
-/// One group for each cause and kind of problem, with all its occurrences. Symptoms are sorted by strength.
+/// Returns one group for each cause and kind of problem. It describes the latest group and lists the
+/// occurrences of all, except that incidents displace groups that are not incidents. Symptoms are sorted by
+/// strength.
 pub fn all<'a>(system: &System<'_>, symptoms: &'a [Symptom]) -> Vec<Group<'a>> {
     let mut by_id: BTreeMap<(usize, Kind), Group<'a>> = BTreeMap::new();
     for group in groups(system, symptoms) {
@@ -107,6 +114,8 @@ impl<'a> Group<'a> {
             let (steps, requests) = (&one.episode.steps, &system.nodes[one.cause].requests.count);
             total(requests, &(steps.start.midpoint(steps.end)..steps.end)) > 0.0
         };
+        // An indirect symptom does not make an incident while its cause still serves requests in the second
+        // half of the episode.
         let is_harmful =
             symptoms.iter().any(|one| one.is_incident() && !(one.is_indirect && is_serving(one)));
         let is_incident = symptoms.iter().any(|symptom| symptom.is_incident());
@@ -138,6 +147,8 @@ impl<'a> Group<'a> {
             let is_current = one.is_harmful && !one.is_old && one.episode.steps.end > latest.start;
             is_current && one.subject != Subject::Other && matches!(one.sign, Kind::Errors | Kind::Latency)
         };
+        // If the lead comes from logs, metrics or the shape of traces, use the nearest failed or slow
+        // requests as the harm.
         let felt = symptoms.iter().copied().filter(is_felt).filter(|_| lead.subject == Subject::Other);
         let is_part = |one: &Symptom| matches!(one.subject, Subject::Requests(_, Some(_)));
         let harm =

@@ -1,5 +1,9 @@
-//! Merges problems that began together if a host, a zone, a call or an error links them. Other problems stay separate and only refer to
-//! each other.
+//! Merges problems that began together if a host, a zone, a call or an error links them. Other problems stay
+//! separate and only refer to each other.
+//!
+//! `blame` adjusts the standing of the suspects without a parent, and sorts them from the likeliest origin
+//! down. It attaches each to the first higher-ranked suspect that it is linked to (`is_linked`). Without a
+//! link, it may record one as a guess (`may_explain`). The remaining roots list each other as simultaneous.
 
 use super::{Inquiry, Period, Suspect};
 use crate::report::Kind;
@@ -119,20 +123,23 @@ fn is_linked(inquiry: &Inquiry<'_>, origin: &Suspect, effect: &Suspect) -> bool 
         // The reports of a database belong to the incident of its client, even where the client is to blame.
         return origin.is_incident && effect.standing <= Standing::Complaint;
     }
-    // The walk has ruled out the measured calls. However, traces lack connection attempts and unfinished calls, and do not show why one
-    // client's statements are slow.
+    // The walk in `blame` has already ruled out the measured calls. A call can still link the two, because
+    // traces lack connection attempts and unfinished calls, and do not show why one client's statements are
+    // slow.
     let is_reporting = cause.role == Role::Database && origin.standing >= Standing::Complaint;
     let is_open = !node.has_known_calls() || cause.role == Role::Database && effect.shows(&[Kind::Errors]);
     let is_explained = (is_open && origin.is_incident || is_reporting && effect.is_incident)
         && (cause.role != Role::Database || began_with_lead(inquiry, origin, effect));
-    // The walk has already followed the failures of a proxy that its upstream shares.
+    // If a proxy's failures came from its upstream, the walk has already followed them, so a proxy with its
+    // own error is not linked.
     let is_explained = is_explained && !(node.role == Role::Proxy && effect.standing == Standing::OwnError);
     node.runs_only_in(origin.cause) && effect.standing < origin.standing
         || system.calls(effect.cause, origin.cause) && is_explained && effect.standing <= Standing::OwnError
 }
 
-/// Whether a clear symptom of `origin` began with the leading one of `effect`. A long incident has many onsets, of which one may
-/// fit by chance.
+/// Whether a clear symptom of `origin` began together with the leading symptom of `effect`. Comparing the
+/// suspects as a whole is not enough, because a long incident has many onsets, one of which may fit by
+/// chance.
 fn began_with_lead(inquiry: &Inquiry<'_>, origin: &Suspect, effect: &Suspect) -> bool {
     let Some(lead) = effect.symptoms.first().map(|index| Period::of(&inquiry.symptoms[*index])) else {
         return true;
@@ -143,7 +150,9 @@ fn began_with_lead(inquiry: &Inquiry<'_>, origin: &Suspect, effect: &Suspect) ->
     clear.any(|one| Period::of(one).coincides(&lead, inquiry.slack))
 }
 
-/// Whether `origin` is worth naming as a guess. If `effect` has its own error or measured calls, other services are ruled out.
+/// Whether `origin` is worth naming as a guess for the cause of `effect`. If `effect` has measured calls or a
+/// standing of at least `Named`, only shared infrastructure or a general traffic surge qualifies, and only if
+/// no known call leads to it.
 fn may_explain(inquiry: &Inquiry<'_>, origin: &Suspect, effect: &Suspect) -> bool {
     let (cause, node) = (&inquiry.system.nodes[origin.cause], &inquiry.system.nodes[effect.cause]);
     if node.has_known_calls() || effect.standing >= Standing::Named {
@@ -155,7 +164,8 @@ fn may_explain(inquiry: &Inquiry<'_>, origin: &Suspect, effect: &Suspect) -> boo
             && origin.standing >= Standing::Complaint
             && effect.standing <= Standing::OwnError;
     }
-    // A service that has stopped refuses connections, whereas one that has nothing to do does not.
+    // A silent origin may have stopped or merely be idle. Only a stopped service refuses connections, so
+    // require connection failures in `effect`.
     let is_idle = origin.standing <= Standing::Suspect
         && origin.signs.iter().all(|sign| matches!(sign, Kind::Silence | Kind::TrafficDrop));
     if is_idle {

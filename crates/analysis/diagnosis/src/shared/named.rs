@@ -1,4 +1,9 @@
 //! Follows error messages to the dependency that they name.
+//!
+//! `complaint_of` finds the dependency that a suspect's errors name most often, such as the database in a
+//! connection error, and `target_of` decides which node that is. `blame` attaches the suspect to that node's
+//! suspect, unless the client is itself the better explanation (`is_own_fault`). `accuse` then raises the
+//! dependency's standing.
 
 use super::Inquiry;
 use crate::report::Kind;
@@ -44,7 +49,8 @@ pub fn blame(inquiry: &mut Inquiry<'_>) {
             inquiry.suspects[complaint.suspect].rivals.push(target);
             continue;
         }
-        // A service that is harmed by another one passes the blame on.
+        // If the target has no suspect, but another suspect harms its requests, blame that one. Otherwise
+        // create a suspect for the target.
         let parent = known
             .or_else(|| inquiry.suspect_behind(target, complaint.suspect))
             .unwrap_or_else(|| inquiry.add_suspect(target, complaint.suspect));
@@ -57,6 +63,9 @@ pub fn blame(inquiry: &mut Inquiry<'_>) {
     }
 }
 
+/// Returns the complaint about the dependency that the errors of the suspect `index` name most often. Returns
+/// `None` if those errors are too few or too brief to explain its problem, or if the suspect already has a
+/// parent.
 fn complaint_of<'a>(inquiry: &Inquiry<'a>, index: usize) -> Option<Complaint<'a>> {
     let (system, suspect) = (inquiry.system, &inquiry.suspects[index]);
     let symptoms = || suspect.symptoms.iter().map(|index| (*index, &inquiry.symptoms[*index]));
@@ -119,8 +128,9 @@ fn target_of(inquiry: &Inquiry<'_>, complaint: &Complaint<'_>, all: &[Complaint<
     resolver.filter(|_| unresolved.len() > 1).unwrap_or(*named)
 }
 
-/// Whether the only client that reports errors about the dependency is itself the better explanation, while the dependency shows
-/// no problem.
+/// Whether the only client that reports errors about a dependency is itself the better explanation. That is
+/// so if it calls a new address, if it is a proxy that misroutes some requests, or if it has a problem of its
+/// own while the dependency shows none. `known` is the dependency's suspect, if it has one.
 fn is_own_fault(
     inquiry: &Inquiry<'_>,
     complaint: &Complaint<'_>,
@@ -142,7 +152,8 @@ fn is_own_fault(
     // A process that exits because it cannot reach its database is not the cause.
     let is_troubled = matches!(suspect.standing, Standing::Deployed | Standing::Exhausted | Standing::Surge)
         || suspect.symptoms.iter().any(|index| is_trouble(&inquiry.symptoms[*index]));
-    // A server that refuses connections does so for all routes, so the proxy has sent some of them to the wrong place.
+    // A server that refuses connections does so for all routes. If one route still works, the proxy is
+    // sending the others to the wrong address.
     let client = &system.nodes[suspect.cause];
     let is_healthy = |load: &Load| {
         let count = episode.during(&load.count);

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 /// The name of the node that stands for DNS if no DNS server sends data.
 const DNS: &str = "DNS";
-/// Words by which a resolver says that it got no answer. Otherwise the name may not exist.
+/// Phrases which show that the DNS server itself failed. Without one of them, the name may simply not exist.
 const RESOLVER_FAILURES: [&str; 6] =
     ["temporary failure", "eai_again", "server misbehaving", "servfail", "timeout", "timed out"];
 
@@ -16,7 +16,8 @@ const RESOLVER_FAILURES: [&str; 6] =
 pub struct Accusation {
     /// The node that the message text names.
     pub named: usize,
-    /// Nodes of the same product, or DNS servers. One that has a problem at that time is blamed instead.
+    /// Other nodes that may be meant: databases of the same product, or DNS servers. One that has a problem
+    /// at the same time is blamed instead.
     pub alike: Vec<usize>,
     /// The node for DNS, if a name could not be resolved.
     pub resolver: Option<usize>,
@@ -41,7 +42,8 @@ impl<'a> Directory<'a> {
         Self(services)
     }
 
-    /// The node that has the name of an address, or a process at it.
+    /// Finds the node behind `address`. It tries a process with that exact name, a service named like the
+    /// address, its host or its DNS label, and finally a process on that host.
     pub fn find(&self, system: &System<'_>, address: &str) -> Option<usize> {
         let host = without_port(address);
         let service = |name: &str| system.node_id(name).filter(|id| system.nodes[*id].role != Role::Host);
@@ -93,6 +95,8 @@ pub fn add(system: &mut System<'_>, directory: &Directory<'_>, messages: &[Messa
     system.blamed = messages.iter().map(&mut blame).collect();
 }
 
+/// Returns the accusation for a failed DNS lookup of `name`. It names the DNS server if `text` reports a
+/// failure of that server or `name` is empty, and otherwise the node for `name`.
 fn unresolved(
     system: &mut System<'_>,
     directory: &Directory<'_>,
@@ -111,6 +115,9 @@ fn unresolved(
     Some(Accusation { named, alike: resolvers.to_vec(), resolver: Some(resolver) })
 }
 
+/// Returns the accusation for a failed call from `client` to `peer`, adding a node if the peer is unknown.
+/// For an address without a meaningful name, it guesses: the one database that fits, or the one application
+/// behind a proxy.
 fn unanswered(
     system: &mut System<'_>,
     directory: &Directory<'_>,
@@ -124,11 +131,13 @@ fn unanswered(
     let mut alike: Vec<usize> =
         databases.iter().copied().filter(|id| is_database && system.nodes[*id].may_be(product)).collect();
     let is_called = |id: usize| system.calls(client, id);
+    // Prefer databases that the client calls, then those of exactly this product, then those with logs.
     alike.sort_by_key(|id| {
         let node = &system.nodes[*id];
         (!is_called(*id), node.product != *product, node.lines.is_empty())
     });
-    // An application and its database may share a host.
+    // An application and its database may share a host, so a database's bare address must not resolve to an
+    // instrumented service.
     let found = (directory.find(system, &address).filter(|_| !host.is_empty()))
         .filter(|id| !is_database || !is_anonymous(&address) || !system.nodes[*id].is_instrumented());
     let is_unnamed = host.is_empty() || is_anonymous(&address);

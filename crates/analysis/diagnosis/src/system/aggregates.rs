@@ -1,4 +1,4 @@
-//! Fills the system from the counts that metrics keep.
+//! Fills the system's request and call series from aggregated metrics.
 
 use super::addresses::Directory;
 use super::{Load, Role, System, accumulate, upstreams};
@@ -65,6 +65,9 @@ fn add_operation(system: &mut System<'_>, requests: &Requests) {
     }
 }
 
+/// Adds `calls` to the edge from their client to their server. A server that is known only by its address is
+/// first resolved to a service, by name or by matching request counts. Returns `None` if a node or the edge
+/// is left out.
 fn add_edge(system: &mut System<'_>, directory: &Directory<'_>, calls: &Calls) -> Option<()> {
     let client = system.add_node(&calls.client)?;
     let is_address = calls.is_unanswered && calls.kind == PeerKind::Service;

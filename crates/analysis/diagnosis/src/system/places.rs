@@ -6,14 +6,15 @@ use peer::address::without_port;
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::sync::Arc;
 
-/// Attributes of a [`Source`] that name its host. In Kubernetes, the second is often the name of the pod.
+/// Attributes of a [`Source`] that name its host, in order of preference. In Kubernetes, `host.name` is often
+/// the name of the pod.
 const HOST_ATTRIBUTES: [&str; 2] = ["k8s.node.name", "host.name"];
 const ZONE_ATTRIBUTE: &str = "cloud.availability_zone";
 
 /// One process of a service.
 #[derive(Clone, Debug, Default)]
 pub struct Process {
-    /// The nodes of its host and its zone.
+    /// The node indexes of the process's host and zone, in this order.
     pub places: [Option<usize>; 2],
     /// The index of the process in [`Observations::instances`].
     pub instance: Option<usize>,

@@ -45,7 +45,7 @@ pub fn assign(system: &mut System<'_>, observations: &Observations) {
             (node.role, node.product) = (role, Name::from(product));
         }
     }
-    // nginx reports its upstreams in this way, under any name.
+    // nginx logs errors with these words, which identify it as a proxy whatever the service is called.
     let is_of_proxy = |text: &str| text.contains(" while ") && text.contains(" upstream");
     for message in observations.messages.iter().filter(|message| is_of_proxy(&message.text)) {
         if let Some(id) = system.node_id(&message.service) {

@@ -116,8 +116,9 @@ fn add_example_requests(system: &mut System<'_>, node: NodeId, requests: &[Event
     }
 }
 
-/// Span metrics have no HTTP status. If most of the latest sampled requests were rejected, their share applies to all, even without
-/// an onset. Other rejections count where the sample shows a significant rise.
+/// Estimates a node's 4xx responses from sampled spans, because span metrics have no HTTP status. If most of
+/// the latest sampled requests were rejected, that share is applied to all requests in those steps and later,
+/// even without an onset. Otherwise rejections count only if the sample shows a significant rise.
 fn estimate_rejections(system: &mut System<'_>, node: NodeId) {
     let (traces, load) = (&system.traces, &mut system.nodes[node.0].requests);
     if load.queries.rejections.is_some() {
@@ -137,7 +138,8 @@ fn estimate_rejections(system: &mut System<'_>, node: NodeId) {
     }
 }
 
-/// Sets the rejections of `load` if their share rises in `sample`, which has the step of each request and whether it was rejected.
+/// Sets the rejections of `load` if their share rises in `sample`. Each item of `sample` is the step of a
+/// request, and whether it was rejected.
 fn estimate_rises(timeline: &Timeline, sample: &[(usize, bool)], load: &mut Load) {
     let [mut rejected, mut seen] = [timeline.zeros(), timeline.zeros()];
     for (step, is_rejected) in sample {
@@ -179,6 +181,7 @@ fn add_own_parts(system: &mut System<'_>, calls: &[Call]) {
         intervals_ns.clear();
         intervals_ns
             .extend(call_spans.map(|call| (call.start_ns, call.start_ns.saturating_add(call.duration_ns))));
+        // Parallel calls overlap, so the waiting time is the length of the union of their intervals.
         let waited_seconds = request.seconds(traces).min(union_length(&mut intervals_ns) as f64 / 1e9);
         let is_failed_by_call =
             traces[request].is_failed && of_request.iter().any(|wait| wait.has_failed(system));

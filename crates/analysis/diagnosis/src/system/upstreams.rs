@@ -1,4 +1,9 @@
-//! Finds the service behind a proxy or an address by comparing request counts: the service counts the same requests as its caller.
+//! Finds the service behind a proxy or an address by comparing request counts: the service counts the same
+//! requests as its caller.
+//!
+//! `mismatch` measures how much two series of counts differ, and `only_best` accepts a candidate only if it
+//! clearly beats the others. For a proxy, `passed_requests` first looks for one service that receives all of
+//! its requests. If there is none, it matches the proxy's routes one by one.
 
 use super::{Load, Node, Role, System, accumulate};
 use crate::observations::{Name, PeerKind};
@@ -7,8 +12,13 @@ use crate::thresholds::upstreams::{
 };
 use crate::timeline::{Timeline, first_step, quantile};
 
-/// Returns the typical difference between two counts of the same requests, from 0 to 1, or `None` if they count different requests. The
-/// counts only need to agree in most blocks, because an outage makes them differ.
+/// Returns how much two counts of the same requests typically differ, from 0 (equal) to 1 (at the tolerance),
+/// or `None` if they count different requests. The counts only need to agree in most blocks, because an
+/// outage makes them differ.
+///
+/// The counts are summed in blocks of `BLOCK_SECONDS`. The tolerance of a block is the square root of the
+/// requests sent, or `MISMATCH_SHARE_MAX` of them if that is more. For example, 100 sent and 95 received give
+/// 5 / 10 = 0.5. The result is the median over the blocks in which both sides have requests.
 fn mismatch(timeline: &Timeline, sent: &[f64], received: &[f64]) -> Option<f64> {
     let (first, length) = (first_step(sent).max(first_step(received)), timeline.steps_in(BLOCK_SECONDS));
     let blocks = |counts: &[f64]| {
@@ -48,7 +58,9 @@ fn callees<'s>(system: &'s System<'_>, client: usize) -> impl Iterator<Item = (u
         .filter(move |(id, node)| *id != client && is_server(node) && !system.are_apart(*id, client))
 }
 
-/// The item with the highest rank. Among equal ranks, its mismatch must be clearly the lowest.
+/// Chooses among `(item, rank, mismatch)` candidates: the highest rank wins, and then the lowest mismatch.
+/// Returns `None` if the runner-up has the same rank and at most `BETTER_FIT_FACTOR` times the winner's
+/// mismatch.
 fn only_best<T, R: Ord>(items: impl Iterator<Item = (T, R, f64)>) -> Option<T> {
     let mut all = Vec::from_iter(items);
     all.sort_by(|a, b| a.1.cmp(&b.1).then(b.2.total_cmp(&a.2)));
@@ -95,7 +107,8 @@ fn passed_requests(system: &System<'_>, proxy: usize) -> Vec<(usize, Load)> {
             .iter()
             .any(|outer| node.operations.iter().any(|inner| is_same_route(&outer.0, &inner.0)))
     };
-    // A service further down can have the same requests, but another service calls it.
+    // A service further down the call chain can have the same request counts. It already has a caller, so
+    // services without callers rank first, followed by those that share a route with the proxy.
     let fit = |(id, node): (usize, &Node)| {
         let (mismatch, shares_route) = (mismatch(&own.requests, &node.requests)?, shares_route(node));
         (shares_route || !has_routes(node) || !has_routes(own)).then_some((
@@ -107,6 +120,8 @@ fn passed_requests(system: &System<'_>, proxy: usize) -> Vec<(usize, Load)> {
     if let Some(id) = only_best(callees(system, proxy).filter_map(fit)) {
         return vec![(id, passed(&own.requests, &system.nodes[id].requests))];
     }
+    // No single service matches, so each route is matched separately. Services without callers rank first
+    // again, and then the operation with the most constant path segments.
     let of_route = |(route, sent): &(Name, Load)| {
         let operations = callees(system, proxy)
             .flat_map(|(id, node)| node.operations.iter().map(move |one| (id, node, one)));

@@ -31,7 +31,8 @@ fn own_histogram(name: &str) -> Option<Histogram> {
     Histogram::of_name(name.strip_suffix("_count")?)
 }
 
-/// The histogram that belongs to the counter `name`, as `shop_request_duration_seconds` does to `shop_requests_total`.
+/// Finds the duration histogram that belongs to the counter `name`, as `shop_request_duration_seconds` does
+/// to `shop_requests_total`.
 fn sibling_histogram(inventory: &Inventory, name: &str) -> Option<Histogram> {
     let plural = name.strip_suffix("_total")?;
     let starts = [plural.strip_suffix('s').unwrap_or(plural), plural];
@@ -71,6 +72,8 @@ pub async fn find(context: &Context<'_>, inventory: &Inventory) -> Result<Vec<Re
         )
     };
     let mut meanings: Vec<Requests> = candidates.into_iter().map(meaning).collect();
+    // `false` sorts first, so the preference is a request word in the name, then a status label, then a
+    // duration.
     meanings.sort_by_key(|Requests { count, duration, .. }| {
         (!has_word(&count.name, &REQUEST_WORDS), !with_status.contains(&count.name), duration.is_none())
     });

@@ -92,6 +92,8 @@ impl Directory {
         fill(&mut location.zone, first_value(labels, &ZONE));
     }
 
+    /// Records that `service` is at `address`. An address that another service also uses becomes `None`, and
+    /// stays so.
     fn add_address(&mut self, address: &str, service: &Name) {
         let known = self.addresses.entry_ref(address).or_insert_with(|| Some(service.clone()));
         known.take_if(|known| known != service);
@@ -143,6 +145,7 @@ impl Directory {
         if let Some(service) = self.addresses.get(address).or_else(|| self.addresses.get(host)) {
             return service.clone().filter(|service| self.services.contains(service));
         }
+        // The location suffix of the client's display name, from " (" onwards. It is empty for a plain name.
         let place = client.find(" (").map_or("", |start| &client[start..]);
         let find = |name: &str| {
             self.services.get(name).or_else(|| self.services.get(&*format!("{name}{place}"))).cloned()
@@ -152,7 +155,10 @@ impl Directory {
             return find(host)
                 .or_else(|| find(first).filter(|_| !rest.contains('.') || rest.contains(".svc")));
         }
-        // ingress-nginx writes `NAMESPACE-SERVICE-PORT`, and all three parts may contain dashes.
+        // ingress-nginx writes `NAMESPACE-SERVICE-PORT`, and all three parts may contain dashes. Every run of
+        // consecutive words is therefore tried, longest first. Within each length, the run that begins with
+        // the first word is tried last. For `shop-cart-80`, the order is `cart-80`, `shop-cart`, `cart`,
+        // `80`, `shop`.
         let words: Vec<&str> = host.split(['-', '_']).take(8).collect();
         let lengths = (1..words.len()).rev();
         let mut parts =

@@ -1,4 +1,9 @@
 //! Extrapolates request series from a sample of log lines.
+//!
+//! Most requests simply count with their sampling weight. Requests in a sample of info lines are smoothed
+//! instead: `scale_up` takes their share of the lines read in a window around each step, and multiplies it by
+//! the number of lines stored in that step. If 50 of 100 lines read are requests and the step has 1,000
+//! lines, the estimate is 500 requests.
 
 use super::access::Outcome;
 use super::records::Record;
@@ -33,7 +38,7 @@ impl SampledRequest<'_> {
     }
 }
 
-/// Counts, failures and durations, without names and queries.
+/// Estimates the counts, failures and total durations per step. The caller fills in the names and queries.
 pub fn series(requests: &[SampledRequest<'_>], steps: usize) -> Requests {
     let zeros = || vec![0.0; steps];
     // Both arrays hold three series: all requests, failed requests and rejected requests.
@@ -49,6 +54,8 @@ pub fn series(requests: &[SampledRequest<'_>], steps: usize) -> Requests {
         } else {
             (&mut exact, weight)
         };
+        // Whether the request adds to each of the three series. A failure from the separate scan for failures
+        // does not add to the total, which the general sample already covers.
         let counts =
             [!lines.has_only_failures, request.is_failed(), request.record.outcome == Outcome::ClientError];
         sums.iter_mut().zip(counts).for_each(|(sums, counts)| sums[step] += amount * f64::from(counts));
@@ -59,7 +66,8 @@ pub fn series(requests: &[SampledRequest<'_>], steps: usize) -> Requests {
     }
     sample.iter().for_each(|lines| scale_up(lines, &sampled, &mut exact));
     let [mut count, failed, rejected] = exact;
-    // A step without a duration keeps the mean of the one before.
+    // A step without a measured duration uses the mean of the previous step. Steps before the first duration
+    // use the first mean.
     let mut mean =
         timed.iter().position(|timed| *timed > 0.0).map_or(f64::NAN, |step| seconds[step] / timed[step]);
     for step in 0..steps {
@@ -95,6 +103,8 @@ fn scale_up(lines: &ServiceLines, sampled: &[Series; 3], sums: &mut [Series; 3])
         for (kind, counts) in sampled.iter().enumerate() {
             let count = total(&counts[steps.clone()]);
             let share = count / total(&lines.seen[steps.clone()]).max(1.0);
+            // Kinds 1 and 2 are failures and rejections. A few of them in a sample may be chance, so their
+            // share is capped at the share over the whole grid.
             let is_chance = kind > 0 && !is_exact && count < BURST_REQUESTS_MIN;
             sums[kind][step] += stored * if is_chance { share.min(overall[kind]) } else { share };
         }

@@ -1,4 +1,11 @@
-//! Decides which lines are read: a share of each level, the crashes that a sample would miss, and the access logs of busy services.
+//! Decides which lines are read: a share of each level, the crashes that a sample would miss, and the access
+//! logs of busy services.
+//!
+//! Two limits apply to each read. The first bounds the lines that are scanned, and `divide` leaves out the
+//! services that exceed it. The second bounds the lines that are parsed, and services that exceed it are
+//! sampled.
+//!
+//! Throughout this file, `position` is an index into `LEVELS`: 0 for errors, 1 for warnings and 2 for info.
 
 use super::access::Outcome;
 use super::counts::Counts;
@@ -31,7 +38,9 @@ const PROBED_LINES_MAX: f64 = 10_000.0;
 const MESSAGE_BYTES: usize = 1_000;
 /// Maximum number of access log formats whose failures are counted. Each takes a scan.
 const FORMATS_MAX: usize = 16;
+/// Index of the info level in `LEVELS`.
 const INFO: usize = 2;
+/// The end of a note whose start names the services, as in "The warnings of cart".
 const RARE_ONES: &str = "are so many that rare ones may be missing. Choose a shorter range";
 
 /// Reads the logs of one grid.
@@ -65,6 +74,7 @@ impl Reads<'_> {
         affordable(present.map(|(name, own)| (name.clone(), cost(own))).collect(), self.share * lines_max)
     }
 
+    /// Returns the number of stored lines per step that each of `services` has at one level.
     fn stored(&self, position: usize, services: &BTreeSet<Name>) -> BTreeMap<Name, Series> {
         let own = self.counts.iter().filter(|(name, _)| services.contains(*name));
         own.map(|(name, own)| (name.clone(), own[position].clone())).collect()
@@ -83,6 +93,8 @@ impl Reads<'_> {
             groups.push((lines.level, own));
             levels.push(lines);
         }
+        // Crashes are searched for in the services whose info lines were not all read. A crash that the
+        // search finds replaces the same message from the info sample.
         let others = levels.iter().find(|lines| lines.level == Level::Info);
         let complete = others.map(|lines| lines.names(false)).unwrap_or_default();
         let crashes = Box::pin(self.crashes(|name| has_others(name) && !complete.contains(name))).await;
@@ -158,6 +170,9 @@ impl Reads<'_> {
         wanted: &BTreeSet<Name>,
         found: &mut Vec<Lines>,
     ) -> Result<()> {
+        // Groups the sampled services by the prefilter that finds their failures, so that each prefilter
+        // takes one scan. A `sign` is the metadata label to test (`None` for the line itself) and a regular
+        // expression.
         let mut signs = BTreeMap::<_, BTreeSet<Name>>::new();
         for name in sample.names(true).intersection(wanted) {
             let own = sample.services[name].requests.layouts.iter().filter_map(|one| one.sign_of_failure());

@@ -38,7 +38,7 @@ pub fn key(message: &Message) -> Option<(Name, u64)> {
     (message.fingerprint != 0).then(|| (message.service.clone(), message.fingerprint))
 }
 
-/// Variants of one message, the most frequent first, and the stages of LogQL that find them.
+/// The variants of one message, the most frequent first, and the LogQL filter stages that select their lines.
 struct Members<'a> {
     variants: Vec<&'a Variant>,
     filters: String,
@@ -58,13 +58,16 @@ impl Members<'_> {
     }
 }
 
-/// The messages of a service, the most important first.
+/// Groups the variants of a service into messages. Crashes come first, then errors and warnings, then the
+/// rest, each by descending number of lines.
 fn members(lines: &ServiceLines) -> Vec<Members<'_>> {
     fn text(variant: &Variant) -> &str {
         &variant.meaning.message.text
     }
     let mut variants: Vec<&Variant> = lines.variants.iter().filter(|one| !text(one).is_empty()).collect();
     variants.sort_by_key(|one| (Reverse(one.steps.len()), text(one), &one.meaning.filters));
+    // A variant with `filters` is grouped by its fingerprint and level. The others are clustered by pattern,
+    // with ordinary lines (index 0) kept apart from request lines (index 1).
     let (mut errors, mut others) = (BTreeMap::new(), [Vec::new(), Vec::new()]);
     for variant in variants {
         let Some(filters) = &variant.meaning.filters else {
@@ -94,6 +97,7 @@ fn message(lines: &ServiceLines, members: &Members<'_>, lines_min: usize) -> Opt
     let (mut traces, mut writer, mut wordings) = (Examples::default(), Writer::default(), BTreeMap::new());
     for variant in &members.variants {
         let text = &variant.meaning.message.text;
+        // A wording is one pattern among the texts of an error. It holds an example text and its own counts.
         let mut own = (variant.meaning.filters.is_some() && wordings.len() < WORDINGS_MAX).then(|| {
             wordings
                 .entry(exceptions::pattern_of(text))
@@ -107,6 +111,7 @@ fn message(lines: &ServiceLines, members: &Members<'_>, lines_min: usize) -> Opt
         writer.merge(&variant.writer);
     }
     let (is_crash, read) = (members.is_crash(), members.lines());
+    // If the weighted count does not exceed the lines read, none of the lines were scaled up from a sample.
     let is_reliable = is_crash || read >= lines_min || grid::total(&count) <= read as f64;
     let first = members.variants.first().filter(|_| is_reliable)?;
     let mut message = Message {
@@ -166,7 +171,8 @@ pub fn merge_equal(groups: Vec<MessageGroup>) -> Vec<MessageGroup> {
     merged
 }
 
-/// Adds the exceptions of spans to those of lines. One that is both recorded and logged counts once.
+/// Adds the exceptions from spans to the messages from logs. If an exception is in both, each step keeps the
+/// larger count, so that it is not counted twice.
 pub fn add_exceptions(messages: &mut Vec<Message>, exceptions: Vec<Message>) {
     let keys = messages.iter().enumerate().rev().filter_map(|(position, one)| Some((key(one)?, position)));
     let logged = BTreeMap::from_iter(keys);

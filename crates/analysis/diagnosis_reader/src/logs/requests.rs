@@ -1,4 +1,8 @@
 //! Derives the request series of a service from its access log: by operation, by instance and by upstream.
+//!
+//! `of_service` converts the durations to seconds with `units`, and lets `surest` choose the one kind of line
+//! that counts as the service's own requests. These are split by route and by instance. Calls to upstreams
+//! are taken from all kinds of line. `estimate::series` turns each group into series.
 
 use super::access::{Certainty, Layout, MILLISECONDS, NANOSECONDS, Outcome, SECONDS, Unit, route};
 use super::directory::Directory;
@@ -29,14 +33,14 @@ const SECONDS_MAX: f64 = 86_400.0;
 /// Integer durations without a unit are taken as nanoseconds if their lower quartile reaches this value.
 const NANOSECONDS_MIN: f64 = 20_000.0;
 
-/// All that the lines of a service say about requests.
+/// The request series that were derived from the logs of one service.
 #[derive(Default)]
 pub struct ServiceRequests {
     pub operations: Vec<Requests>,
     pub instances: Vec<Instance>,
     pub calls: Vec<Calls>,
     pub is_sampled: bool,
-    /// Whether its durations have no unit, so that it was guessed.
+    /// Whether most requests have a duration without a unit, so that the unit was guessed.
     pub is_unit_guessed: bool,
 }
 
@@ -84,7 +88,8 @@ pub fn of_service(
     })
 }
 
-/// Returns the requests with the highest certainty among the certainties that are common enough.
+/// Returns the requests of the most certain kind that occurs often enough; `None` if no kind does. For
+/// example, lines with a status and a path are preferred to lines with only a duration.
 fn surest<'a>(all: &[SampledRequest<'a>]) -> Option<Vec<SampledRequest<'a>>> {
     let kinds = [Certainty::Request, Certainty::Status, Certainty::Duration, Certainty::Outbound];
     let is_evidence =
@@ -104,6 +109,8 @@ fn units<'a>(levels: &[(Level, &'a ServiceLines)]) -> HashMap<&'a Layout, Unit> 
     for record in levels.iter().flat_map(|(_, lines)| &lines.requests.all) {
         values.entry(&*record.layout).or_default().extend(record.duration);
     }
+    // Large integers are taken for nanoseconds, small fractions for seconds, and anything else for
+    // milliseconds.
     let guess = |mut values: Vec<f64>| {
         values.sort_by(f64::total_cmp);
         let low = values.get(values.len() / 4).copied().unwrap_or_default();
@@ -118,7 +125,7 @@ fn units<'a>(levels: &[(Level, &'a ServiceLines)]) -> HashMap<&'a Layout, Unit> 
     values.into_iter().map(|(layout, values)| (layout, unit(layout, values))).collect()
 }
 
-/// The requests by a key, the largest group first. Requests without a key are left out.
+/// Groups the requests by a key, the largest group first. Requests without a key are left out.
 fn grouped<'a, K: Ord>(
     requests: &[SampledRequest<'a>],
     mut key: impl FnMut(&SampledRequest<'a>) -> Option<K>,
@@ -170,8 +177,12 @@ impl Service<'_> {
         }
     }
 
-    /// Returns the busiest routes, shortened to the largest number of segments at which they together cover most requests. Client
-    /// errors are ignored, so the paths that scanners try do not count.
+    /// Chooses the routes that get their own series, and returns the number of path segments to keep together
+    /// with the routes.
+    ///
+    /// Full routes are tried first, and then their first three, two and one segments, until the busiest
+    /// routes cover `NAMED_SHARE_MIN` of the requests. Client errors are ignored, so the paths that scanners
+    /// try do not count.
     fn routes(&self, requests: &[SampledRequest<'_>]) -> Option<(usize, Vec<String>)> {
         let mut served = requests.to_vec();
         served.retain(|one| one.record.outcome != Outcome::ClientError && !one.lines.has_only_failures);
@@ -187,6 +198,8 @@ impl Service<'_> {
         })
     }
 
+    /// Returns the series of each chosen route and one for all other routes, or a single unnamed series if no
+    /// routes were chosen. Each carries the p95 of the whole service.
     fn operations(&self, requests: &[SampledRequest<'_>]) -> Vec<Requests> {
         let mut operations = match self.routes(requests) {
             None => vec![self.requests(requests, "")],
@@ -219,6 +232,8 @@ impl Service<'_> {
         all.map(|(name, requests)| Instance { name, requests, ..empty.clone() }).collect()
     }
 
+    /// Returns the requests that the service forwarded to each other service, judging by the upstream in its
+    /// lines.
     fn calls(&self, requests: &[SampledRequest<'_>], directory: &Directory) -> Vec<Calls> {
         let mut servers = HashMap::new();
         let groups = grouped(requests, |one| {

@@ -2,7 +2,12 @@
 //!
 //! Each service gets an equal share of the line budget, and unused shares go to the other services. A service
 //! that exceeds its share is sampled with the same cap in each step, so a quiet baseline is read completely
-//! however much the failure logs.
+//! however many lines an incident produces.
+//!
+//! `Lines::read` first reads the services that fit their share. It samples the others in up to three more
+//! scans: one chooses timestamps without reading any text, one counts the lines at those timestamps if their
+//! precision is coarse, and one reads the lines. `Lines` is the sink of every scan, and `Scan` says which is
+//! running.
 
 use super::levels::Reads;
 use super::records::Records;
@@ -37,7 +42,7 @@ pub struct ServiceLines {
     pub stored: Series,
     /// Number of lines in each step that were read.
     pub seen: Series,
-    /// Maximum number of lines that are read of a step; `None` for all.
+    /// Maximum number of lines to read in each step; `None` to read all.
     step_lines: Option<f64>,
     /// For each step, the number of lines from which the current scan chooses. `met` counts how many of them it has seen so far.
     offered: Series,
@@ -64,7 +69,8 @@ impl ServiceLines {
         if self.is_sampled() { (self.stored[step] / self.seen[step].max(1.0)).max(1.0) } else { 1.0 }
     }
 
-    /// Counts a line, and returns whether it is chosen. The `wanted` lines are spread evenly over the offered ones.
+    /// Counts a line, and returns whether it is chosen. This is systematic sampling: the `wanted` lines are
+    /// spread evenly over the offered ones, so 10 of 100 means every tenth line.
     fn choose(&mut self, step: usize, wanted: f64) -> bool {
         let (met, offered) = (self.met[step], self.offered[step].max(1.0));
         self.met[step] += 1.0;
@@ -104,7 +110,7 @@ pub struct Lines {
 }
 
 /// Returns the largest cap at which the capped `amounts` sum to at most `budget` (max-min fairness), or
-/// infinity if they fit uncapped.
+/// infinity if they fit uncapped. For the amounts 10, 100 and 200 and a budget of 110, the cap is 50.
 pub fn fair_share(mut amounts: Vec<f64>, mut budget: f64) -> f64 {
     amounts.sort_by(f64::total_cmp);
     for (position, amount) in amounts.iter().enumerate() {
@@ -133,6 +139,7 @@ impl Lines {
         })
     }
 
+    /// Returns the services that are sampled, or with `false` those that are read completely.
     pub fn names(&self, is_sampled: bool) -> BTreeSet<Name> {
         let own = self.services.iter().filter(|(_, own)| own.is_sampled() == is_sampled);
         own.map(|(name, _)| name.clone()).collect()
@@ -167,6 +174,8 @@ impl Lines {
             ..lines.clone()
         };
         self = reads.context.scan(without_texts(&lines), self.begin(Scan::Times)).await?;
+        // A timestamp on a whole millisecond suggests a coarse clock, where one chosen timestamp may select
+        // many lines.
         let is_coarse = self.times_ns.iter().any(|ts_ns| ts_ns % MS_NS == 0);
         lines.predicates.push(Predicate::Times(TimeSet::new(std::mem::take(&mut self.times_ns))));
         self.services.values_mut().for_each(|own| own.offered.fill(0.0));
@@ -185,6 +194,7 @@ impl Lines {
         lines_max: f64,
     ) -> Result<Self> {
         self.filter = Some(filter.clone());
+        // With a budget of 0, this scan only counts the matching lines.
         self = self.read_first(reads, services, (reads.context.range, Some(filter)), 0.0).await?;
         let stored = std::mem::take(&mut self.services).into_iter().map(|(name, own)| (name, own.stored));
         let stored = stored.filter(|(_, counts)| grid::total(counts) > 0.0).collect();
@@ -232,6 +242,7 @@ impl Sink for Lines {
         let labels = run.stream.labels.as_ref();
         let Some(name) = self.scope.service_of(labels) else { return Ok(()) };
         let service = self.services.get_mut(name);
+        // The complete scan handles only the unsampled services, and every other scan only the sampled ones.
         let Some(service) = service.filter(|own| own.is_sampled() != (self.scan == Scan::Complete)) else {
             return Ok(());
         };

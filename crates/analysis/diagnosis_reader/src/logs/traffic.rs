@@ -92,6 +92,7 @@ pub async fn read(
     Ok(found)
 }
 
+/// Returns the lines of the service `name` from each read that has some, with the level of that read.
 fn of_service<'a>(levels: &'a [Lines], name: &Name) -> Vec<(Level, &'a ServiceLines)> {
     levels.iter().filter_map(|lines| Some((lines.level, lines.services.get(name)?))).collect()
 }
@@ -110,5 +111,6 @@ pub fn replace(aggregates: &mut Option<Aggregates>, services: &BTreeSet<Name>, f
             }
         }
     }
+    // If the replacement left no requests, the aggregates are removed altogether.
     aggregates.take_if(|all| !services.is_empty() && all.requests.is_empty());
 }

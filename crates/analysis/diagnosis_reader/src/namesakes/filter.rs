@@ -26,8 +26,9 @@ fn comparison<'a>(values: impl IntoIterator<Item = &'a String>) -> (MatchOp, Str
 }
 
 impl PlaceFilter {
-    /// Selects streams with the labels `wanted`, and none with `others`. One selector cannot express every choice, so the filter
-    /// may miss some of the later entries of `wanted`.
+    /// Returns one filter that selects as many of the `wanted` label sets as it can, and none of `others`.
+    /// One selector cannot express every choice, so the entries of `wanted` are added in order, and an entry
+    /// is skipped if it would let one of `others` through.
     pub fn of_most(wanted: &[&Labels], others: &[&Labels]) -> Self {
         let (of_all, is_exact) = Self::separate(wanted, others);
         if is_exact {
@@ -52,7 +53,12 @@ impl PlaceFilter {
         }
     }
 
-    /// Returns a small set of conditions that all of `wanted` meet, and whether these conditions exclude all of `others`.
+    /// Returns a small set of conditions that all of `wanted` meet, and whether these conditions exclude all
+    /// of `others`.
+    ///
+    /// The choice is greedy. Each label offers one condition: its value must be among those in `wanted`. Each
+    /// round adds the condition that lets the fewest of the remaining `others` pass, and on a tie prefers a
+    /// label that all of `wanted` have.
     fn separate(wanted: &[&Labels], others: &[&Labels]) -> (Self, bool) {
         let names: BTreeSet<&str> =
             wanted.iter().chain(others).flat_map(|labels| labels.iter().map(|(name, _)| name)).collect();

@@ -1,4 +1,5 @@
-//! Merges the report on the recent time and the overview into one report.
+//! Merges two reports into one: the detailed report on the most recent part of the range, and the overview of
+//! the whole range.
 
 use base::unit::MS_NS;
 use diagnosis::Report;
@@ -28,7 +29,9 @@ pub fn reports(
     }
 }
 
-/// The recent findings have more evidence, so they replace the overview's findings for the same service and time.
+/// Adds the overview's findings to the recent ones in `all`. The recent findings have more evidence, so an
+/// overview finding that reaches into the recent part is dropped if its service has a recent finding in the
+/// same or an earlier section.
 fn findings(mut all: Vec<Finding>, overview: Vec<Finding>, recent_start_ms: i64) -> Vec<Finding> {
     let recent_count = all.len();
     for finding in overview {
@@ -43,7 +46,7 @@ fn findings(mut all: Vec<Finding>, overview: Vec<Finding>, recent_start_ms: i64)
             None => all.push(finding),
         }
     }
-    // Scores of different reports cannot be compared.
+    // Sorts only by section, because the scores of different reports cannot be compared.
     all.sort_by_key(|finding| finding.section);
     all
 }

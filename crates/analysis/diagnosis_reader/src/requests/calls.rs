@@ -1,4 +1,8 @@
-//! The calls between services, from the service graph and from meshes.
+//! Reads the calls between services from the metrics of the service graph, of service meshes and of client
+//! libraries.
+//!
+//! For each definition in the integrations, `read_meaning` reads up to four metrics. `ends_of` finds the
+//! client and the server of each series, and `calls` sums the series into one edge per pair.
 
 use super::attribution::{failure_conditions, named};
 use super::{increases, mean_seconds, part_of, promql, series_bytes};
@@ -37,8 +41,10 @@ pub async fn read_service_graph(context: &Context<'_>, inventory: &Inventory) ->
 }
 
 /// Reads the edges of the service graph if `is_of_spans`, and otherwise those of meshes and client libraries.
-/// A client's calls all come from the first metric that has this client, except that each client library adds
-/// the servers that it calls.
+/// Clients in `known_clients` are skipped.
+///
+/// All calls of a client come from the first metric that has this client. The metrics of a client library
+/// cover only some of its calls, so later metrics may still add edges to other servers.
 pub async fn read(
     context: &Context<'_>,
     inventory: &Inventory,
@@ -97,7 +103,8 @@ struct Ends<'a> {
     identity: Vec<(&'a str, &'a str)>,
 }
 
-/// `None` unless the series counts calls of a client that the filter admits.
+/// Returns the two ends of a series; `None` if the series lacks one, the integration ignores it, or the
+/// filter excludes its client.
 fn ends_of<'a>(scope: &'a Scope, meaning: &meanings::Calls, labels: LabelsRef<'a>) -> Option<Ends<'a>> {
     let client =
         if meaning.client.is_empty() { service::name_pair(labels)? } else { named(labels, &meaning.client)? };
@@ -151,8 +158,8 @@ fn queries(
     })
 }
 
-/// Builds the edges. `stored` and `metrics` follow the series of [`Calls`]: count, failures, client
-/// durations, server durations.
+/// Builds the edges. `stored` and `metrics` have four entries, in this order: count, failures, client
+/// durations and server durations.
 fn calls(
     grid: Grid,
     scope: &Scope,
@@ -165,6 +172,7 @@ fn calls(
         .flat_map(|(at, metric)| metric.iter().flat_map(|one| &one.series).map(move |one| (at, one)));
     let all =
         Vec::from_iter(all.filter_map(|(at, one)| Some((at, one, ends_of(scope, meaning, one.0.as_ref())?))));
+    // A database is named only once all databases and their callers are known.
     let (databases, callers) =
         all.iter().filter_map(|(.., ends)| Some((ends.database.clone()?, ends.client))).unzip();
     let databases = scope.name_databases(databases, &callers);

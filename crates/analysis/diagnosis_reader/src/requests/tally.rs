@@ -1,4 +1,8 @@
-//! Adds up the series of one meaning by service, and by operation and instance.
+//! Sums the series of one request metric by service, and within each service by operation and by instance.
+//!
+//! `add_counts` must come first, because it creates the entries. `add_failures` and `add_durations` add to
+//! them. `finish` computes the p95, folds the less busy operations into one, and writes the PromQL queries
+//! from the labels that were seen.
 
 use super::attribution::{self, named, service_pair};
 use super::{durations_of, mean_seconds, promql};
@@ -27,7 +31,9 @@ pub struct Tally {
     meaning: meanings::Requests,
     /// The stored metrics: request count, failure count and sum of durations.
     stored: [Option<Selector>; 3],
+    /// Alternative label conditions under which a series counts failed requests.
     failed: Vec<Conditions>,
+    /// Services whose requests are already known, and whose series are therefore skipped.
     known: BTreeSet<Name>,
     services: BTreeMap<Name, Service>,
     /// Number of instances that may still be added; `None` if instances are not collected.
@@ -50,7 +56,8 @@ struct Service {
     rejection_label: Option<String>,
     /// Indexes of the failure conditions that any of the service's series has met.
     failures: BTreeSet<usize>,
-    /// Whether the service's durations have other labels than its counts, so that it cannot be broken down further.
+    /// Whether the service's durations or failures have an operation that its counts lack. Its requests are
+    /// then not broken down by operation.
     is_undivided: bool,
 }
 
@@ -96,7 +103,8 @@ impl Tally {
         let service =
             self.scope.service_of_series(labels.as_ref()).filter(|name| !self.known.contains(*name))?;
         let instance = instances::instance(labels.as_ref());
-        // Requests without a route are told apart by their instance, so that one that fails is named.
+        // A request without a route gets its instance as the operation name, so that a failing instance can
+        // be named.
         let operation = match named(series.as_ref(), &self.meaning.operation) {
             Some((_, operation)) => operation.into(),
             None => instance.map(|name| format!("instance = {name}").into()).unwrap_or_default(),
@@ -108,10 +116,13 @@ impl Tally {
         for (labels, values) in &counts.series {
             let Some(owner) = self.owner(labels) else { continue };
             self.add_owner(&owner, labels);
+            // The labels decide whether a series counts failures only if there is no separate failure metric.
             let failure = self.failed.iter().position(|one| one.are_met(labels.as_ref()));
             let failure = failure.filter(|_| self.meaning.failures.is_none());
             let Some(service) = self.services.get_mut(&owner.service) else { continue };
             service.failures.extend(failure);
+            // A series that is no failure counts rejections if a label that the failure conditions test has a
+            // 4xx status.
             let mut statuses = self.failed.iter().flat_map(|one| &one.0).filter(|_| failure.is_none());
             let rejection = statuses.find(|one| labels.get(&one.name).is_some_and(super::is_rejection));
             service.rejection_label =
@@ -133,6 +144,7 @@ impl Tally {
         let plain_name = service::name(own).unwrap_or_default();
         self.is_mixed |= self.scope.is_mixed(own, plain_name);
         let service = self.services.entry(owner.service.clone()).or_default();
+        // Queries need the location labels only if there is a filter, or if several services share the name.
         let is_placed = self.scope.is_filtered() || *owner.service != *plain_name;
         let places = place_label_names().filter_map(|name| service::pair(series, name));
         let places = places.chain(named(series, &self.meaning.namespace)).filter(|_| is_placed);
@@ -186,10 +198,14 @@ impl Tally {
         self.meaning.duration.as_ref().map_or(1.0, |histogram| histogram.unit_seconds)
     }
 
+    /// Adds each series of `metric`, multiplied by `factor`, to the field that `series_of` selects in its
+    /// operation and its instance.
     fn add_to(&mut self, metric: &Metric, factor: f64, series_of: fn(&mut Requests) -> &mut Series) {
         for (labels, values) in &metric.series {
             let Some(mut owner) = self.owner(labels) else { continue };
             let Some(service) = self.services.get_mut(&owner.service) else { continue };
+            // Any operation will do as the target, because `finish` folds all operations of an undivided
+            // service into one.
             if !service.operations.contains_key(&owner.operation) {
                 service.is_undivided = true;
                 owner.operation = service.operations.keys().next().cloned().unwrap_or_default();
@@ -199,7 +215,8 @@ impl Tally {
         }
     }
 
-    /// The requests by operation, each with the 95th percentile of its whole service, and by instance.
+    /// Returns the requests by operation, each with the p95 of its whole service, and the requests by
+    /// instance.
     pub fn finish(mut self, buckets: Option<&Metric>) -> (Vec<Requests>, Vec<Instance>) {
         let mut percentiles = buckets.map(|buckets| self.percentiles(buckets)).unwrap_or_default();
         let (mut requests, mut instances) = (Vec::new(), Vec::new());
@@ -221,6 +238,7 @@ impl Tally {
         (requests, instances)
     }
 
+    /// Computes the p95 of each service in seconds, after summing its buckets by their `le` label.
     fn percentiles(&self, buckets: &Metric) -> BTreeMap<Name, Series> {
         let mut services: BTreeMap<Name, BTreeMap<&str, Series>> = BTreeMap::new();
         for (labels, values) in &buckets.series {

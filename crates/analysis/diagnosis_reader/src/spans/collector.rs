@@ -1,4 +1,9 @@
-//! Turns stored spans into those of a diagnosis.
+//! Converts stored spans into the compact spans that a diagnosis works on.
+//!
+//! During the scan, `add_span` decodes each kept span, `describe` derives its peer and attributes, and
+//! `add_exception` counts its exception. `Collector::finish` then does the work that needs all spans: it
+//! joins each consumer's trace to its producer's, removes duplicates, separates Zipkin's shared span ids and
+//! names the databases.
 
 use crate::context::{Context, Sink, too_many};
 use crate::examples::Examples;
@@ -27,7 +32,7 @@ use std::sync::Arc;
 
 /// Estimated bytes of a span with a few attributes, including the spare capacity of its list.
 pub const SPAN_BYTES: u64 = 400;
-/// Bytes of a text besides its characters.
+/// Estimated memory overhead of a string, in bytes.
 const TEXT_BYTES: usize = 48;
 const ATTRIBUTES_MAX: usize = 12;
 /// Maximum length of an attribute value that is kept. Longer values are statements, URLs and the like, which
@@ -38,7 +43,8 @@ const NAME_BYTES_MAX: usize = 200;
 const EXCEPTIONS_MAX: usize = 2_000;
 /// Maximum number of links that are followed from a consumer to its producer, since links may form a cycle.
 const LINKS_MAX: usize = 8;
-/// The statements of quicker calls are not kept, because no finding quotes them.
+/// Minimum duration of a database call whose statement is kept. No finding quotes the statement of a quicker
+/// call.
 const STATEMENT_NS_MIN: i64 = 10 * base::unit::MS_NS;
 
 /// Attributes of resources that tell instances apart.
@@ -69,7 +75,9 @@ pub struct Collector {
     weights: SpanWeights,
     /// The source of each stream; `None` for streams outside the scope.
     sources: HashMap<Labels, Option<Arc<Source>>>,
+    /// Interned strings.
     names: HashSet<Name>,
+    /// Cached by span kind and a hash of the attributes.
     descriptions: HashMap<(SpanKind, u64), Description>,
     /// The called databases, each with a temporary name that spans use until all databases are known.
     databases: BTreeMap<Database, Name>,
@@ -230,6 +238,7 @@ impl Collector {
             context.note("Spans have so many different exceptions that some are missing.".to_owned());
         }
         let job = move || {
+            // Moves each consumer's spans into the trace that began the chain of messages.
             for span in spans.iter_mut().filter(|_| !senders.is_empty()) {
                 let chain = std::iter::successors(Some(span.trace_id), |id| senders.get(id).copied());
                 span.trace_id = chain.take(LINKS_MAX + 1).last().unwrap_or(span.trace_id);
@@ -251,6 +260,7 @@ impl Collector {
         })
     }
 
+    /// Cuts `text` to `NAME_BYTES_MAX` and interns it.
     fn name(&mut self, text: &str) -> Name {
         let text = &text[..text.floor_char_boundary(NAME_BYTES_MAX)];
         let new = |text: &str| {
@@ -269,6 +279,7 @@ impl Collector {
             5 => SpanKind::Consumer,
             _ => SpanKind::Internal,
         };
+        // A consumer span without a parent takes the span of its first link as its parent.
         let link =
             stored.details.links.first().filter(|_| kind == SpanKind::Consumer && stored.parent_id == [0; 8]);
         let trace_id = u128::from_be_bytes(stored.trace_id);
@@ -280,6 +291,8 @@ impl Collector {
         let is_server_error = matches!(http_status, Some(500..600));
         let is_failed = stored.status == STATUS_ERROR || (stored.status == STATUS_UNSET && is_server_error);
         let mut error = self.add_exception(source, &stored);
+        // Without an exception, the error text is the status message, or else `error.type` unless that only
+        // repeats the HTTP status, or else the HTTP status.
         if error.is_none() && is_failed {
             let message = Some(stored.status_message.as_str()).filter(|text| !text.is_empty());
             let kind = Attributes::new(row.metadata).first(&["error.type"]);
@@ -327,6 +340,7 @@ impl Collector {
         let is_call = !matches!(kind, SpanKind::Server | SpanKind::Internal);
         let peer = match is_call.then(|| Database::of_span(|names| all.first(names))).flatten() {
             Some(database) => {
+                // The temporary name is a serial number. `name_databases` replaces it.
                 let key = self.name(&self.databases.len().to_string());
                 self.new_bytes +=
                     usize::from(!self.databases.contains_key(&database)) * metadata.bytes().len();

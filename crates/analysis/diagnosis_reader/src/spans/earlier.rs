@@ -37,6 +37,7 @@ pub async fn read(
     if !has_spans {
         counted.read_span_metrics(context, inventory).await?;
     }
+    // Services with spans on either day are not counted from other metrics.
     counted.add_traced(
         observations
             .spans
@@ -58,6 +59,8 @@ async fn spans(context: &Context<'_>, inventory: &Inventory, streams: &Streams) 
     let grid = context.grid;
     let rows = grid::rows(grid, &context.streams(Signal::Span, streams.matchers.clone()).await?);
     let (mut first, mut end) = (0, grid.steps);
+    // Drops a step from whichever end keeps the middle of the range nearer to the time of day at which
+    // today's grid ends. That time lies `LEAD_MINUTES` one-minute steps before the end of this grid.
     while grid::total(&rows[first..end]) > SCANNED_SPANS_MAX && end - first > 1 {
         if first + end < 2 * (grid.steps - LEAD_MINUTES) { first += 1 } else { end -= 1 }
     }

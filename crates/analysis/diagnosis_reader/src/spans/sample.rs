@@ -15,6 +15,7 @@ use std::collections::BTreeMap;
 
 /// Target number of spans in a sample.
 const SAMPLE_SPANS: usize = 60_000;
+/// Minimum and maximum number of slices.
 const SLICES: (u64, u64) = (3, 24);
 /// Approximate limit on the rows in all pages that the slices touch. A whole page is decoded even for a few
 /// rows, so this bounds the cost of a sample.
@@ -30,6 +31,7 @@ const MARGIN_NS: i64 = SECOND_NS;
 /// sample.
 type Traces = BTreeMap<(u64, TraceId), i64>;
 
+/// A sink that collects the traces that begin in a slice.
 #[derive(Default)]
 struct Beginnings {
     roots: Traces,
@@ -56,9 +58,12 @@ impl Sink for Beginnings {
     }
 }
 
+/// Reads about `SAMPLE_SPANS` spans, as whole traces.
 pub async fn read(context: &Context<'_>, inventory: &Inventory, streams: &Streams) -> Result<CollectedSpans> {
     let selection = |range| streams.selection(context, range);
     let Some(data) = time_with_spans(context, streams) else { return Ok(CollectedSpans::default()) };
+    // The estimate for one second in the middle shows how many rows a slice touches. Each slice is read
+    // twice.
     let middle_ns = data.start_ns + data.length_ns() / 2;
     let probe = selection(TimeRange::new(middle_ns, middle_ns + SECOND_NS))?;
     let touched_rows = context.reader.stores.traces.estimate(probe).await?.rows.rows;
@@ -68,9 +73,11 @@ pub async fn read(context: &Context<'_>, inventory: &Inventory, streams: &Stream
     for slice in slices(context, streams, data, count, wanted) {
         let heads = Selection { projection: Projection { body: true, metadata: false }, ..selection(slice)? };
         let Beginnings { roots, requests } = context.scan(heads, Beginnings::default()).await?;
-        // A filter may exclude the services with the roots, and a gateway may not send its spans.
+        // Falls back to the traces with a request if there are few roots. A filter may exclude the services
+        // with the roots, and a gateway may not send its spans.
         let mut traces = if roots.len() * 10 >= requests.len() { roots } else { requests };
-        // Traces may be larger than the estimate of the index suggests.
+        // Traces may be larger than the estimate of the index suggests. Once the sample is too large, only
+        // one in eight is kept.
         let is_ahead = collector.span_count() > wanted * 3 / 2;
         traces.retain(|(hash, _), _| !is_ahead || hash.is_multiple_of(8));
         let Some(last_ns) = traces.values().copied().max() else { continue };
@@ -89,7 +96,8 @@ pub async fn read(context: &Context<'_>, inventory: &Inventory, streams: &Stream
 fn time_with_spans(context: &Context<'_>, streams: &Streams) -> Option<TimeRange> {
     let first = streams.rows.iter().position(|rows| *rows > 0.0)?;
     let last = streams.rows.iter().rposition(|rows| *rows > 0.0)?;
-    // The first and the last step may be nearly empty.
+    // The first and the last step with spans may be nearly empty, so they are left out if there are enough
+    // steps. The last one stays if it is the end of the grid.
     let (first, end) = if last - first >= 4 {
         (first + 1, last + usize::from(last + 1 == streams.rows.len()))
     } else {
@@ -99,8 +107,11 @@ fn time_with_spans(context: &Context<'_>, streams: &Streams) -> Option<TimeRange
     Some(TimeRange::new(context.grid.start_of(first), end_ns)).filter(|range| range.length_ns() > 0)
 }
 
-/// Returns slices that hold about `wanted` spans in total, newest first. They are denser towards the end,
-/// because an ongoing failure shows there.
+/// Returns up to `count` slices that hold about `wanted` spans in total, newest first. They are denser
+/// towards the end, because an ongoing failure shows there.
+///
+/// The distance from the end grows quadratically: four slices end 0, 1/16, 4/16 and 9/16 of the length of
+/// `data` before its end. Each is just wide enough for its share of the spans, and never overlaps the next.
 fn slices(
     context: &Context<'_>,
     streams: &Streams,

@@ -1,4 +1,8 @@
-//! Finds the group of a log line or an exception event, within the shares of its service.
+//! Finds the group of a log line or an exception event, within the resource limits of its service.
+//!
+//! Parsing is expensive. Once a service has had `EXACT_PARSES` parses, `classify` reuses the group of an
+//! earlier report with the same `shape`. Otherwise it parses the report, and `group_of` finds or creates the
+//! group from the fingerprint.
 
 use super::{
     Collector, EXACT_PARSES, Evidence, GROUPS, OCCURRENCES, Origin, PARSES, Report, SERVICES_MAX, Usage,
@@ -68,6 +72,8 @@ impl Collector {
         let number = self
             .merged_key(report.origin, error, formers)
             .unwrap_or_else(|| id::in_place(error, *place_hash));
+        // A former number is needed if it was requested in detail or has a mark. The group then keeps it even
+        // beyond `FORMERS_MAX`.
         let is_asked = |own: u64| self.detailed.iter().any(|detailed| id::related(*detailed).contains(&own));
         let is_detailed = is_asked(number) || formers.into_iter().flatten().any(is_asked);
         let needs = formers
@@ -107,7 +113,8 @@ impl Collector {
         Some(Class { number, formers: formers.map(|former| Some(id::in_place(former?, *place_hash))) })
     }
 
-    /// The key of the joined group into which `error` is merged.
+    /// Returns the key of the joined group into which a user has merged `error` or one of its former numbers,
+    /// if any.
     fn merged_key(&self, origin: &Origin<'_>, error: u64, formers: [Option<u64>; 3]) -> Option<u64> {
         let service =
             self.services.as_ref().filter(|_| !self.merged_keys.is_empty())?.find(&origin.service)?;
@@ -116,8 +123,9 @@ impl Collector {
         self.merged_keys.get(&(target, origin.key)).copied()
     }
 
-    /// Gives the group `number` an entry for each resolution of `error` in the range. A resolution before the range needs no
-    /// entry, because the group's first occurrence is then its return.
+    /// Prepares the group `number` to record the first occurrence after each time at which `error` was
+    /// resolved within the range. A resolution before the range needs no entry, because the group's first
+    /// occurrence is then the regression.
     fn expect_returns(&mut self, number: u64, error: u64) {
         let start_ms = self.range().start_ns.div_euclid(MS_NS);
         let Some(group) = self.groups.get_mut(&number) else { return };
@@ -126,6 +134,8 @@ impl Collector {
         }
     }
 
+    /// Records that the groups of `service` are incomplete. Always returns `None`, which the caller passes
+    /// on.
     fn leave_out(&mut self, service: &ServiceId) -> Option<Class> {
         let services =
             if self.is_looking_back { &mut self.incomplete_before } else { &mut self.gaps.incomplete };
@@ -134,7 +144,8 @@ impl Collector {
     }
 }
 
-/// A hash of the texts without their words that have digits: times, ids and line numbers.
+/// Hashes a report's service and texts, leaving out the words with digits, such as times, ids and line
+/// numbers. Repetitions of one error thus get the same hash.
 fn shape(report: &Report<'_>) -> u64 {
     let [kind, fingerprint, others @ ..] = report.texts;
     let mut kept = Vec::with_capacity(others.iter().map(|text| text.len() + 1).sum());

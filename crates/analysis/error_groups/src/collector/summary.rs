@@ -1,4 +1,4 @@
-//! The groups of a slice of time, in a form that can be kept and added up.
+//! The groups of one time slice, in a form that can be cached and merged with other slices.
 
 use super::{Collector, GROUP_BYTES, Gaps, Share, remember};
 use crate::group::GroupStats;
@@ -17,7 +17,8 @@ pub struct Summary {
     groups: BTreeMap<u64, GroupStats>,
     sources: Vec<Source>,
     gaps: Gaps,
-    /// The minutes after the slice whose log lines were paired with its events, and their revision.
+    /// The start times of the minutes after the slice whose log lines were paired with its events.
+    /// `late_revision` is the revision of the data in those minutes.
     pub late_minutes: BTreeSet<i64>,
     pub late_revision: Option<u64>,
 }

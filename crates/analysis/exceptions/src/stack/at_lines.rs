@@ -10,15 +10,19 @@ use crate::{Cause, Frame, Language};
 /// Maximum number of lines before the first frame that are searched for the header.
 const HEADER_LINES_MAX: usize = 64;
 
+/// Returns the language and the chain of exceptions, the outermost first. Returns `None` if `text` has no
+/// such frame.
 pub fn parse(text: &str) -> Option<(Language, Vec<Cause>)> {
     let lines: Vec<&str> = text.lines().collect();
     let first = lines.iter().position(|line| parse_frame(line).is_some())?;
     let language = parse_frame(lines[first])?.0;
     let head = &lines[first.saturating_sub(HEADER_LINES_MAX)..first];
     let mut chain = if language == Language::Dotnet { dotnet_headers(head) } else { vec![header(head)] };
-    // .NET prints all headers first, and then the frames from the root cause outwards.
+    // `current` is the exception to which the next frames belong. .NET prints all headers first, and then the
+    // frames from the root cause outwards.
     let ended = head.iter().filter(|line| ends_inner_exception(line)).count();
     let mut current = chain.len().saturating_sub(1 + ended);
+    // Set while a nested block of suppressed or aggregated errors is skipped.
     let mut suppressed_indent = None;
     for line in &lines[first..] {
         let trimmed = line.trim_start();
@@ -30,6 +34,7 @@ pub fn parse(text: &str) -> Option<(Language, Vec<Cause>)> {
         suppressed_indent = is_aside.then_some(indent.max(1));
         let markers = ["Caused by: ", "[cause]: ", "caused by: "];
         if let Some(rest) = markers.iter().find_map(|marker| trimmed.strip_prefix(marker)) {
+            // A full chain drops its last entry, so that the root cause is kept.
             if chain.len() == CHAIN_MAX {
                 chain.pop();
             }
@@ -88,6 +93,7 @@ fn parse_frame(line: &str) -> Option<(Language, Frame)> {
     Some((language, new_frame(language, function, file, line)))
 }
 
+/// The language, the function, and the file with the line number.
 type Parts<'a> = (Language, &'a str, (&'a str, Option<u32>));
 
 /// Reads `module/package.Class.method(File.java:12) ~[library.jar:1.0]`.

@@ -30,6 +30,7 @@ pub struct Group {
 }
 
 impl Group {
+    /// Whether `erasure` covers the labels of the group, or one of its names as text.
     fn is_covered_by(&self, erasure: &Erasure) -> bool {
         let mut labels = LabelsBuilder::from(self.labels.as_ref());
         if !self.names[2].is_empty() {
@@ -47,9 +48,11 @@ impl Group {
             if !self.is_covered_by(erasure) {
                 return;
             }
+            // An empty metric name stays empty.
             if position < 2 || !self.names[position].is_empty() {
                 DELETED.clone_into(&mut self.names[position]);
             }
+            // With the service, all labels are removed except those whose value is the team's name.
             if position < 2 {
                 self.labels = self.labels.as_ref().filtered(|_, value| value == self.names[0].as_bytes());
             }
@@ -70,7 +73,7 @@ pub struct MonthTotals {
     pub until_ns: i64,
     /// Labels that every group has if its streams had them.
     label_names: BTreeSet<String>,
-    /// The series count is the highest count on any one day.
+    /// The volume of each group. Its series count is the highest count on any one day.
     #[serde(with = "pairs")]
     pub groups: BTreeMap<Group, Volume>,
 }
@@ -107,19 +110,24 @@ impl MonthTotals {
     fn with_day(mut self, day: DayTotals, until_ns: i64) -> Self {
         for (group, volume) in day.groups {
             let total = self.groups.entry(group).or_default();
+            // Bytes and rows add up over the days, whereas the series count is only raised to the day's
+            // count.
             total.add(Volume { series: volume.series.saturating_sub(total.series), ..volume });
         }
         self.trim(BYTES_MAX);
         Self { until_ns, ..self }
     }
 
-    /// Merges the smallest groups until all fit: first their metrics, then their services, and their teams last.
+    /// Merges the smallest groups until all fit into `bytes_max`. The first pass replaces their metric with
+    /// `OTHER`, the second also their service, and the third also their team.
     pub fn trim(&mut self, bytes_max: u64) {
         let mut held_bytes: u64 = self.groups.keys().map(Group::held_bytes).sum();
         for kept_names in (0..3).rev() {
             if held_bytes <= bytes_max {
                 return;
             }
+            // Only the first pass keeps labels. `label_names` shrinks with them, so that `restrict` knows
+            // which policies it can no longer decide.
             let keeps = |name: &[u8]| kept_names == 2 && name != METRIC_LABEL.as_bytes();
             self.label_names.retain(|name| keeps(name.as_bytes()));
             let mut by_size = BTreeMap::<_, Vec<Group>>::new();
@@ -168,7 +176,8 @@ impl MonthTotals {
     }
 }
 
-/// Returns the stored labels that policies on the team, the namespace or the service look at.
+/// Returns the stored labels that a policy on the team, the namespace or the service would test. They are
+/// found by building such policies and collecting the label names in their conditions.
 fn policy_labels(source: &Source) -> Result<BTreeSet<String>> {
     let mut names = BTreeSet::new();
     let labels = SERVICE_LABELS.into_iter().chain(["namespace", &source.limits.usage_team_label]);

@@ -1,4 +1,8 @@
-//! Matches recorded selectors with streams.
+//! Matches the selectors of recorded reads against streams, to find out when each group of streams was last
+//! read.
+//!
+//! Testing every selector against every stream would be slow. `match_streams` therefore builds an inverted
+//! index of the streams, looks up the candidates for one matcher of each selector, and tests only those.
 
 use super::{ReadLog, Reads, Selector, compile};
 use crate::attribution::METRIC_LABEL;
@@ -56,7 +60,7 @@ fn extend_to<T: Clone + Default>(list: &mut Vec<T>, position: usize) -> usize {
 }
 
 impl ReadLog {
-    /// Returns the last reads of any of `streams`, by selectors that name particular streams.
+    /// Returns the last reads of any of `streams`. Only selectors that name particular streams count.
     ///
     /// # Errors
     /// The rejection of `lease`, a cancellation, and [`base::ErrorKind::Corrupt`] for a damaged selector.
@@ -106,6 +110,8 @@ impl ReadLog {
                 }
             };
             let Some(policy) = policy else { continue };
+            // The anchor is the matcher that is looked up in the index, so it must require its label to be
+            // present. The metric name is preferred, and then an equality.
             let required = matchers.iter().filter(|matcher| !matcher.matches_empty());
             let anchor =
                 required.max_by_key(|matcher| (matcher.name == METRIC_LABEL, matcher.op == MatchOp::Equal));
@@ -149,6 +155,7 @@ impl ReadLog {
             for (name, value) in labels.iter() {
                 if let Some(postings) = index.get_mut(name) {
                     let list = postings.entry(value).or_default();
+                    // Estimated bytes of a new posting list, or of one more entry.
                     bytes += if list.is_empty() { 96 } else { 12 };
                     list.push(at);
                 }

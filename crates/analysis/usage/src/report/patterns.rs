@@ -1,4 +1,8 @@
-//! Splits the volume of services among log patterns, by a sample of their stored lines.
+//! Splits the volume of services among log patterns, using a sample of their stored lines.
+//!
+//! `split` samples each service, `lines_by_pattern` clusters the sample, and `apportion` divides the known
+//! volume of each step by the patterns' shares in that slice of time. A pattern with 30% of the sampled bytes
+//! in a slice gets 30% of the bytes of each step in it.
 
 use super::tally::Tally;
 use super::{Row, STEPS};
@@ -32,7 +36,7 @@ struct Weight {
     rows: f64,
 }
 
-/// Replaces the first of `services` with their patterns.
+/// Returns one row for each pattern of the first `SERVICES_MAX` of `services`.
 pub async fn split(tally: &Arc<Tally>, services: Vec<Row>, warnings: &mut Vec<String>) -> Result<Vec<Row>> {
     let (source, request) = (&tally.source, &tally.request);
     warnings.push(format!(
@@ -114,8 +118,10 @@ fn apportion(service: &Row, steps: &[Volume], lines: &[Line<'_>]) -> Vec<Row> {
             Row { name, service: Some(service.name.clone()), group, last_read, is_unread, ..Row::default() };
         let (own, mut remainders) = (sums(&members), [0.0; 2]);
         for (step, volume) in steps.iter().enumerate() {
-            // A run's volume is spread evenly over its time, so a step can have volume but no sampled line.
+            // A run's volume is spread evenly over its time, so a slice can have volume but no sampled line.
+            // It then uses the shares of the whole sample.
             let at = if all[step / SLICE_STEPS].rows > 0.0 { step / SLICE_STEPS } else { SLICES };
+            // The rounding error is carried to the next step, so that small shares still add up.
             let share = |amount: u64, of: fn(&Weight) -> f64, remainder: &mut f64| {
                 let exact = *remainder + amount as f64 * of(&own[at]) / of(&all[at]).max(f64::MIN_POSITIVE);
                 let rounded = exact.round().max(0.0);

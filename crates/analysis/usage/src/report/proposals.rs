@@ -57,7 +57,8 @@ pub struct Proposals {
     pub ingest_rules: Vec<Value>,
 }
 
-/// Adds queries and proposals to the rows that have a name.
+/// Adds queries and proposals to the rows that have a name. A row with a `service` is a log pattern of that
+/// service, and its name is the pattern.
 pub fn add(tally: &Tally, rows: &mut [Row]) {
     let (source, signal) = (&tally.source, tally.source.signal);
     let rules = retention_rules(source);
@@ -109,12 +110,13 @@ pub fn label_names(source: &Source) -> impl Iterator<Item = String> + use<> {
     matchers.map(|matcher| matcher.name.clone()).chain([SERVER_LOG_LABEL, METRIC_LABEL].map(str::to_owned))
 }
 
-/// The server's logs share their service with the audit log, which a proposal must not shorten even if the reader cannot see it.
+/// Whether a stream holds the server's own logs. They share their service with the audit log, whose retention
+/// a proposal must not shorten even if the reader cannot see it.
 fn is_server_log(labels: &Labels) -> bool {
     labels.get(SERVER_LOG_LABEL) == Some("trefoil")
 }
 
-/// Ingest rules do not apply to the metrics that the server writes.
+/// Whether the server itself writes this metric. Ingest rules do not apply to such metrics.
 fn is_generated_metric(labels: &Labels) -> bool {
     let name = labels.get(METRIC_LABEL).unwrap_or_default();
     model::span::is_span_metric(name) || name.starts_with("ALERTS")
@@ -136,7 +138,8 @@ fn print(signal: Signal, conditions: &[[String; 3]]) -> String {
     }
 }
 
-/// A placeholder of a pattern stands for one word. In LogQL's `|>` it stands for any text, which would drop other lines too.
+/// Returns a LogQL line filter for `pattern`. It is a regular expression, because a placeholder stands for
+/// one word. In LogQL's `|>` it stands for any text, which would drop other lines too.
 fn line_filter(pattern: &str) -> String {
     let literals: Vec<String> = pattern.split("<_>").map(regex_syntax::escape).collect();
     let expression = format!("^{}$", literals.join(r"\S+"));
@@ -176,8 +179,11 @@ fn ingest_rule(signal: Signal, row: &Row, selector: &str) -> Value {
     rule
 }
 
-/// Returns the priority and the days of a rule that overrides the rule covering all of `streams`, or else the default. Exceptions for some
-/// of the streams, such as an audit log, keep their precedence.
+/// Returns the priority and the period in days for a rule that shortens the retention of `streams`, or `None`
+/// if there is nothing to propose.
+///
+/// The new rule overrides the rule that covers all of `streams`, or else the default retention. Exceptions
+/// for some of the streams, such as an audit log, keep their precedence.
 fn shorter_retention(
     source: &Source,
     rules: &[(RowSelector, StreamRetention)],

@@ -1,5 +1,9 @@
-//! Sums the runs of streams by group and step. Memory use grows with the number of groups, not with the streams that come and go over a
-//! long range.
+//! Sums the runs of streams by group and step. Memory use grows with the number of groups, not with the
+//! streams that come and go over a long range.
+//!
+//! The first `STEPS` steps are the previous period, and the rest are the requested range. The caller goes
+//! backwards through the days with `begin_day`, and passes each stream to `add`. New streams are buffered,
+//! and matched against the recorded reads in batches. `rows` returns the result.
 
 use super::{ReportRequest, Row, STEPS, proposals};
 use crate::attribution::Attribution;
@@ -18,11 +22,11 @@ const SERIES_BYTES: u64 = 32;
 /// the query's memory.
 const BUFFER_BYTES_MAX: u64 = 64 << 20;
 
-/// The streams with one name.
+/// The streams that have the same name in the dimension of the report, such as the same service.
 pub struct Group {
     /// The streams with only those labels on which selectors and proposals depend.
     pub streams: BTreeSet<Labels>,
-    /// A stream counts as a series in one step of each period.
+    /// The volume in each step. A stream counts as a series in only one step of each period.
     pub steps: [Volume; 2 * STEPS],
     /// How uncertain the row count for the requested range is.
     uncertainty: Uncertainty,
@@ -50,13 +54,14 @@ pub struct Tally {
     /// Names of the labels in [`Group::streams`].
     kept_names: BTreeSet<Vec<u8>>,
     step_starts_ns: [i64; 2 * STEPS + 1],
+    /// The index in `groups` of each name.
     positions: HashMap<String, usize>,
     /// The series seen so far, by fingerprint.
     series: HashMap<u64, SeenSeries>,
     /// The day that is being read, and how many days it represents.
     day: u32,
     day_weight: i64,
-    /// Streams with their groups, and their memory.
+    /// The streams that wait to be matched with reads, each with its group, and the lease for their memory.
     unmatched: (Vec<(Labels, usize)>, Lease),
     /// The selectors that wait for streams, as [`ReadLog::awaited`] returns them.
     awaited: ReadLog,
@@ -137,7 +142,9 @@ impl Tally {
         series.day = self.day;
         let (group, starts_ns) = (&mut self.groups[position], &self.step_starts_ns);
         let step_of = |time_ns: i64| starts_ns[1..2 * STEPS].partition_point(|start_ns| *start_ns <= time_ns);
-        // Samples are evenly spread. Any other run counts in the one slice that has its last moment within the range.
+        // Samples are evenly spread in time, so only logs and spans make the count uncertain. A run can
+        // appear in several slices, and its uncertainty is added only in the slice that holds its last moment
+        // within the range.
         if self.source.signal.has_events() {
             let range = self.request.range;
             let runs = stats.runs.iter().filter(|run| range.overlaps(run.min_ns, run.max_ns));
@@ -145,6 +152,7 @@ impl Tally {
                 group.uncertainty.add(Uncertainty::of_run(run, range));
             }
         }
+        // A day that represents several is added once for each of them, shifted back by whole days.
         for shift_ns in (0..self.day_weight).map(|days| days * DAY_NS) {
             let (start_ns, end_ns) =
                 ((slice.start_ns - shift_ns).max(self.range.start_ns), slice.end_ns - shift_ns);

@@ -47,6 +47,7 @@ pub struct Moment {
     pub second: i64,
     /// The number of the period. It is negative before the first period, when no incidents occur.
     period: i64,
+    /// Seconds since the start of the period.
     offset_s: i64,
 }
 
@@ -93,7 +94,9 @@ impl Moment {
         (self.oom_kills() > 0).then_some(self.second - age_s)
     }
 
-    /// Share of its spare memory that `stock` has leaked, from 0 to 1.
+    /// Returns the share of its spare memory that `stock` has leaked, from 0 to 1. It rises during the
+    /// `LEAK_S` before the first OOM kill, and again between each restart and the next kill. After the last
+    /// kill it stays at 0.
     pub fn leaked_share(self) -> f64 {
         let since_kill_s = self.offset_s - OOM_KILLS_S.start;
         let share = |part_s: i64, whole_s: i64| (part_s as f64 / whole_s as f64).max(0.0);
@@ -106,10 +109,14 @@ impl Moment {
         }
     }
 
+    /// Returns the current pod of `service`. Its name is derived from the version, so each deployment gives a
+    /// new pod.
     pub fn pod(self, service: &'static str) -> Pod {
         let (major, minor, patch) = match service {
             "frontend" => (4, 2 + self.times_passed(FRONTEND_DEPLOYED_S), 0),
             "payment" => {
+                // Each faulty deployment raises the minor version. The patch number is 0 while the fault
+                // lasts, and 1 once it is fixed.
                 let faulty = self.times_passed(POOL_EXHAUSTED_S.start - WARM_UP_S);
                 (1, 8 + faulty, i64::from(faulty == self.times_passed(POOL_EXHAUSTED_S.end)))
             }

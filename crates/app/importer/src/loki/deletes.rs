@@ -1,4 +1,8 @@
-//! Loki's delete requests and its retention. If they cannot be read or evaluated, nothing is imported.
+//! Reads Loki's delete requests and its retention, so that deleted or expired logs are not imported. If they
+//! cannot be read or evaluated, nothing is imported.
+//!
+//! `DeleteRequests` collects the requests from the bucket, a file or Loki's API. `of_tenant` compiles those
+//! of one tenant into `Deletes`, and `Deletes::filters` returns the ones that apply to a chunk.
 
 use super::{DeleteSource, LokiOptions, index};
 use crate::loki_files::{DeleteRequest, MAX_DELETE_FILE_BYTES};
@@ -46,13 +50,15 @@ fn has_newer_request(other: &[DeleteRequest], current: &[DeleteRequest]) -> bool
     })
 }
 
-/// Whether the compactor has a retention that unindexed chunks must obey.
+/// Whether Loki's retention must be applied during the import. That is so if its compactor has retention
+/// enabled and `--list-chunks` imports chunks without an index entry.
 fn has_retention(context: &Context, options: &LokiOptions) -> bool {
     let enabled = &context.location.file["compactor"]["retention_enabled"];
     options.list_chunks && (*enabled == true || *enabled == "true")
 }
 
 impl<'a> DeleteRequests<'a> {
+    /// Reads Loki's per-tenant overrides if its retention must be applied. The requests are read later.
     pub fn new(context: &'a Context, options: &'a LokiOptions) -> Result<Self> {
         let (file, mut overrides) = (&context.location.file, Value::Null);
         let paths = file["runtime_config"]["file"]
@@ -95,6 +101,7 @@ impl<'a> DeleteRequests<'a> {
         let setting = |keys: [&str; 2]| {
             keys.iter().find_map(|key| file["compactor"][key].as_str().filter(|text| !text.is_empty()))
         };
+        // Fails if Loki keeps its delete requests in a store that no schema period uses.
         let mut periods = file["schema_config"]["configs"].as_array().into_iter().flatten();
         let is_s3 = |name: &str| ["s3", "aws"].contains(&name);
         if let (DeleteSource::Bucket, Some(store)) =
@@ -251,7 +258,7 @@ impl<'a> DeleteRequests<'a> {
 /// The delete requests and the retention of one tenant in Loki.
 pub struct Deletes {
     filters: Vec<Filter>,
-    /// A hash that changes whenever the requests change.
+    /// A hash that changes whenever the requests or the start of the retention change.
     pub digest: u64,
     /// Loki's retention, for chunks without an index entry.
     pub retention: Retention,

@@ -1,5 +1,8 @@
-//! Decides what happens to each chunk, and divides the chunks into jobs. Job boundaries depend on the hashes of the chunks, so a late chunk
-//! changes only the id of its own job, and the other jobs stay finished.
+//! Decides which chunks are imported, and divides them into jobs.
+//!
+//! A job's id is a hash of its chunks, and the state records the ids of finished jobs. Job boundaries are
+//! content-defined: they depend on the chunks' hashes, not on their positions. A late chunk therefore changes
+//! only the id of its own job, and the other jobs stay finished.
 
 use super::deletes::Deletes;
 use super::inventory::{KnownChunk, StoredChunk, day, next_chunk, tenant_key, times_ns};
@@ -131,6 +134,8 @@ impl JobPlanner {
         let id = chunks.iter().fold(0u64, |id, chunk| work_id(&[&id.to_le_bytes(), &chunk.id.to_le_bytes()]));
         let (state, is_job_done) = (&self.state, self.state.contains(id));
         chunks.retain(|chunk| {
+            // A chunk that is marked as an exception is done only if it was imported with the current delete
+            // requests. Any other chunk is done if its job is.
             let is_done = if state.contains(chunk.exception_id()) {
                 state.contains(chunk.filtered_id())
             } else {
@@ -149,10 +154,16 @@ impl JobPlanner {
         Ok(Some(ChunkJob { id, chunks }))
     }
 
+    /// Collects the chunks of the next job.
+    ///
+    /// A chunk's id is a hash, so each chunk is *chosen* with a probability of its weight divided by
+    /// `JOB_WEIGHT`. After a chosen chunk, the job ends before the next chunk that does not overlap its
+    /// predecessor. Among overlapping chunks, it ends only by a rarer choice or at `JOB_WEIGHT_MAX`.
     fn next_chunks(&mut self) -> Result<Vec<PlannedChunk>> {
         let (mut chunks, mut weight, mut is_due) = (Vec::<PlannedChunk>::new(), 0, false);
         while let Some(chunk) = self.next_planned()? {
-            // Replicas stay in one job where they can, so that their copies need not be sent.
+            // Overlapping chunks of one stream may be replicas. They stay in one job where possible, so that
+            // their duplicate lines need not be sent.
             let overlaps = chunks.last().is_some_and(|last| {
                 last.has_stream_of(&chunk) && chunk.chunk.from_ms <= last.chunk.through_ms
             });

@@ -64,6 +64,8 @@ struct Database<'a> {
 
 impl<'a> Database<'a> {
     fn open(file: &'a [u8]) -> Option<Self> {
+        // The magic string is followed by the page size, two version bytes, and the number of reserved bytes
+        // per page. A page size of 1 stands for 65,536.
         let [high, low, _, _, reserved] = take_array(&mut file.strip_prefix(FILE_START)?)?;
         let page_bytes = match u16::from_be_bytes([high, low]) {
             1 => 1 << 16,
@@ -94,6 +96,8 @@ impl<'a> Database<'a> {
         let mut pending = vec![(self.page(root)?, header_start)];
         while let Some((page, header_start)) = pending.pop() {
             let mut rest = page.get(header_start..)?;
+            // The page header has the page type and the number of cells. An interior page adds its rightmost
+            // child. The 16-bit offsets of the cells follow.
             let [kind, _, _, high, low, _, _, _] = take_array(&mut rest)?;
             match kind {
                 INTERIOR_PAGE => pending.push((self.page(take_u32(&mut rest)?)?, 0)),
@@ -115,6 +119,7 @@ impl<'a> Database<'a> {
     fn payload(&mut self, mut cell: &[u8]) -> Option<Vec<u8>> {
         let (length, _row_id) = (usize::try_from(take_varint(&mut cell)?).ok()?, take_varint(&mut cell)?);
         self.bytes_left = self.bytes_left.checked_sub(length)?;
+        // These are the file format's formulas for how much of a row is stored in the cell itself.
         let max_local = self.usable_bytes - 35;
         if length <= max_local {
             return Some(cell.get(..length)?.to_vec());
@@ -124,6 +129,7 @@ impl<'a> Database<'a> {
         let mut payload = cell.split_off(..if local <= max_local { local } else { min_local })?.to_vec();
         let mut next = take_u32(&mut cell)?;
         while payload.len() < length {
+            // An overflow page begins with the number of the next one.
             let mut page = self.page(next)?;
             next = take_u32(&mut page)?;
             payload.extend_from_slice(&page[..page.len().min(length - payload.len())]);
@@ -132,12 +138,15 @@ impl<'a> Database<'a> {
     }
 }
 
+/// Decodes a row: a header with its own length and a serial type for each column, followed by the values.
 fn decode_record(record: &[u8]) -> Option<Vec<Value<'_>>> {
     let (mut types, mut body) = record.split_at_checked(take_varint(&mut { record })?.try_into().ok()?)?;
     let _header_bytes = take_varint(&mut types)?;
     let mut values = Vec::new();
     while !types.is_empty() && values.len() < MAX_COLUMNS {
         let serial_type = usize::try_from(take_varint(&mut types)?).ok()?;
+        // Type 0 is NULL, 1 to 6 are signed big-endian integers, 7 is a float, and 8 and 9 are the constants
+        // 0 and 1. From 12 on, even types are blobs and odd types are texts.
         let length = match serial_type {
             12.. => (serial_type - 12) / 2,
             _ => *[0, 1, 2, 3, 4, 6, 8, 8, 0, 0].get(serial_type)?,

@@ -68,7 +68,7 @@ impl Source {
         }
     }
 
-    /// Position at the end; `None` if it is only known there.
+    /// Returns the position at the end of the source; `None` if it is known only after reading.
     ///
     /// # Errors
     /// A block that cannot be read.
@@ -107,7 +107,8 @@ pub fn find(path: &Path) -> Result<Vec<Source>> {
     }
 }
 
-/// The sources that a Prometheus with the data `directory` reads, newest first, each with the Unix milliseconds that it may cover.
+/// Returns the sources that a Prometheus with the data `directory` reads, newest first. Each comes with the
+/// time range that it may cover, in Unix milliseconds.
 ///
 /// # Errors
 /// A directory that cannot be listed. A damaged block covers all times, and reading it reports the damage.
@@ -166,6 +167,7 @@ fn is_block(directory: &Path) -> bool {
     (has("meta.json") && has("index")) || (is_ulid && (has("meta.json") || has("index") || has("chunks")))
 }
 
+/// Searches `directory` recursively for blocks and write-ahead logs.
 fn search(
     directory: &Path,
     depth: usize,
@@ -207,7 +209,8 @@ fn search(
     add_logs(directory, own.map(|(meta, _)| meta), logs)
 }
 
-/// Adds the logs in `directory`, which has the `blocks`.
+/// Adds the write-ahead logs in `directory`. The main log is read only from the end of the newest complete
+/// block among `blocks`.
 fn add_logs<'a>(
     directory: &Path,
     blocks: impl Iterator<Item = &'a BlockMeta>,

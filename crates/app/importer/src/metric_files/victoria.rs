@@ -100,7 +100,8 @@ fn samples(block: &[u8]) -> Result<Vec<(i64, f64)>> {
     samples_in_form(block, true).or_else(|error| samples_in_form(block, false).map_err(|_| error))
 }
 
-/// Decodes the timestamps and values, which are stored as integers with a decimal exponent for the values.
+/// Decodes the timestamps and values of a block. `is_new` selects the format from version 1.81.2 on. Both
+/// columns are integers, and the values share a decimal exponent, `scale`.
 fn samples_in_form(block: &[u8], is_new: bool) -> Result<Vec<(i64, f64)>> {
     let mut reader = Reader::new(block);
     let first_ms = reader.signed_varint()?;
@@ -136,7 +137,14 @@ fn float(number: i64, scale: i32) -> f64 {
     }
 }
 
-/// Decodes `count` numbers. Kinds 4 and 6 hold deltas, and kinds 1 and 5 hold deltas of deltas. Kinds 1 and 4 are compressed.
+/// Decodes a column of `count` numbers that begins with `first`. `kind` is the encoding:
+///
+/// - 3: all numbers are equal.
+/// - 2: one constant delta.
+/// - 4 and 6: a delta for each further number.
+/// - 1 and 5: one delta, and then deltas of deltas.
+///
+/// Kinds 1 and 4 are compressed with zstd.
 fn column(kind: u8, data: &[u8], first: i64, count: usize) -> Result<Vec<i64>> {
     let decompressed;
     let data = match kind {
@@ -175,7 +183,8 @@ struct JsonLine {
     timestamps: Vec<i64>,
 }
 
-/// A value in JSON, which has no infinite numbers: they are strings there. A staleness marker is null.
+/// A sample value in JSON. JSON has no infinite numbers, so they are written as strings. A staleness marker
+/// is null.
 struct JsonFloat(f64);
 
 impl<'de> Deserialize<'de> for JsonFloat {

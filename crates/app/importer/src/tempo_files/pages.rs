@@ -1,4 +1,6 @@
-//! Reads, checks and decompresses the pages of a column chunk.
+//! Reads, checks and decompresses the pages of a Parquet column chunk.
+//!
+//! Page headers are Thrift structs, whose fields are looked up here by their ids in the Parquet format.
 
 use crate::tempo_files::footer::Chunk;
 use crate::tempo_files::thrift::{Numbers, read_struct};
@@ -47,7 +49,8 @@ impl<'a> Pages<'a> {
         Self { source, options, codec: chunk.codec, buffer, unread }
     }
 
-    /// Returns the next page, unless it may take more than `free_bytes` when it is decoded.
+    /// Returns the next page, or `None` after the last. Fails if the decoded page could take more than
+    /// `free_bytes`.
     pub fn next(&mut self, free_bytes: usize) -> Result<Option<Page>> {
         if self.buffer.is_empty() && self.unread.is_empty() {
             return Ok(None);
@@ -69,6 +72,8 @@ impl<'a> Pages<'a> {
         {
             return Err(Error::corrupt("a page has a wrong checksum"));
         }
+        // Field 1 is the page type. The size of a dictionary must allow at least 4 bytes for each of its
+        // values.
         match common.get(1) {
             Some(DICTIONARY_PAGE) if num_values as usize <= size / 4 => {
                 let buf = self.decompress(stored, size)?;
@@ -96,6 +101,7 @@ impl<'a> Pages<'a> {
         if level_bytes > stored.len().min(size) {
             return Err(Error::corrupt("the levels of a page are longer than the page"));
         }
+        // In version 2, the levels come first and are never compressed. Field 7 says whether the values are.
         let levels = stored.split_to(level_bytes);
         let values =
             if header.get(7) == Some(0) { stored } else { self.decompress(stored, size - level_bytes)? };
@@ -145,6 +151,8 @@ impl<'a> Pages<'a> {
             let (mut reader, mut specific) =
                 (Reader::new(&self.buffer, Protocol::Compact), Numbers::default());
             let common = read_struct(&mut reader, &mut |reader, field| {
+                // Fields 5, 7 and 8 are the headers of a data page, a dictionary page and a data page of
+                // version 2.
                 let (5 | 7 | 8, Type::Struct) = field else { return Ok(false) };
                 specific = read_struct(reader, &mut |_, _| Ok(false))?;
                 Ok(true)
@@ -181,14 +189,18 @@ impl<'a> Pages<'a> {
     }
 }
 
-/// The decoder allocates memory for the counts of a delta encoding, and panics if its last miniblock is truncated.
+/// Validates a delta encoding before the Parquet decoder sees it. That decoder allocates memory according to
+/// the stored counts, and panics if the last miniblock is truncated.
 fn check_deltas(values: &[u8], count_max: u32) -> Result<()> {
     skip_deltas(values, count_max.into())
         .map(drop)
         .ok_or_else(|| Error::corrupt("a page has a damaged delta encoding"))
 }
 
-/// Returns the bytes that follow delta-encoded integers.
+/// Returns the bytes that follow delta-encoded integers; `None` if they are damaged or more than `count_max`.
+///
+/// The header has the values per block, the miniblocks per block, the total count and the first value. Each
+/// block has its minimum delta, a bit width for each miniblock, and the miniblocks that are in use.
 fn skip_deltas(mut input: &[u8], count_max: u64) -> Option<&[u8]> {
     let block_values = varint::take(&mut input).filter(|values| *values <= 1 << 16)?;
     let miniblocks = varint::take(&mut input).filter(|count| (1..=block_values).contains(count))?;

@@ -1,8 +1,11 @@
 //! Reads a file of the agent with `-config.expand-env`.
 //!
-//! With this flag Promtail turns `\\` into `\`, so its users double each backslash. The agent's own files, such as those of the Helm
-//! chart and of `trefoil check --translate`, are not written that way. The content of a file tells which kind it is.
-//! Only stages and expressions are halved, so that a password or token that works as written never changes.
+//! With this flag Promtail turns `\\` into `\`, so its users double each backslash. The agent's own files,
+//! such as those of the Helm chart and of `trefoil check --translate`, are not written that way.
+//!
+//! `read` therefore parses the file twice, as written and with halved backslashes, and
+//! `has_doubled_backslashes` decides from the content which was meant. Only stages and expressions are taken
+//! from the halved version, so that a password or token that works as written never changes.
 
 use crate::{parse_sections, variables};
 use anyhow::{Context as _, Result};

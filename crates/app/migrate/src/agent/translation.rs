@@ -1,4 +1,8 @@
-//! Another collector's configuration, translated into the agent's settings.
+//! Builds the agent's settings from another collector's configuration.
+//!
+//! The translators add jobs and clients to a `Translation`, and record the effect of each component. The disk
+//! buffer identifies queued data by client name, so clients also get the `former_names` that earlier releases
+//! gave them.
 
 use super::differences::Part;
 use super::remote::RemoteModule;
@@ -170,7 +174,8 @@ impl Translation {
         name
     }
 
-    /// Adds the kind `key` to `prometheus_operator`, which follows only the kinds that are added.
+    /// Sets one kind of monitor, such as `service_monitors`, in `prometheus_operator`, and merges the
+    /// `common` settings in. Kinds that are never added stay disabled.
     pub fn add_monitors(&mut self, key: &str, section: Value, common: &Map<String, Value>) {
         let off = json!({"enabled": false});
         let empty = json!({"enabled": true, "service_monitors": off, "pod_monitors": off, "probes": off, "scrape_configs": off});
@@ -207,6 +212,8 @@ impl Translation {
     /// with its own credentials. Exporters with the same server and options share a client.
     pub fn send(&mut self, signal: Signal, endpoint: &Endpoint) -> usize {
         let Endpoint { key, url, options, .. } = endpoint;
+        // A client can be reused if it has the same options and origin, has no other URL under `key`, and
+        // does not send `signal` yet.
         let is_same_server = |client: &Map<String, Value>| {
             if *key == NAMED_CLIENT {
                 return client.get(*key).is_some_and(|name| name == url);
@@ -255,8 +262,8 @@ impl Translation {
         self.clients().enumerate().filter(|(_, client)| gets(client)).map(|(at, _)| at).collect()
     }
 
-    /// Returns the name of the client at index `at`: its explicit name, or else its URL. If the URL may contain a password, the
-    /// client is named `other` instead.
+    /// Returns the name of the client at index `at`: its explicit name, or else its URL. If the URL may
+    /// contain a password, the client gets the fallback name `other` instead.
     pub fn client_name(&mut self, at: usize, other: &str) -> String {
         let clients = self.settings.get_mut("clients").and_then(|clients| clients.get_mut(at));
         let Some(client) = clients.and_then(Value::as_object_mut) else { return other.to_owned() };
@@ -283,6 +290,9 @@ impl Translation {
     }
 
     /// Completes the clients. Each needs a unique name and a URL, even if it sends no logs.
+    ///
+    /// A client whose URL is already taken is named after its URL and its number. `former_names` records the
+    /// name that it has in older disk buffers, if that may differ.
     pub fn name_clients(&mut self) {
         let clients = self.settings.get_mut("clients").and_then(Value::as_array_mut);
         let (mut urls, mut former_urls) = (BTreeSet::new(), BTreeSet::new());
@@ -307,6 +317,8 @@ impl Translation {
             let former = if is_grpc { former_grpc_url(&url) } else { url.clone() };
             let is_first = urls.insert(url.clone()) & former_urls.insert(former.clone());
             let name = if is_first { former.clone() } else { format!("{former} {}", at + 1) };
+            // Several clients were one in older disk buffers. They share its former name, and their first
+            // signal tells them apart.
             if places.iter().filter(|place| **place == at).count() > 1 {
                 push(client, "former_names", shared_names.entry(at).or_insert(name).clone().into());
                 let name = format!("{url} {} {}", at + 1, client["signals"][0].as_str().unwrap_or_default());
@@ -321,8 +333,11 @@ impl Translation {
     }
 }
 
-/// Returns the index that each client has in older disk buffers. There, OTLP exporters of different signals share a client if they differ
-/// only in their transport. URLs from variables are compared as they were written, so they need `has_literal_urls`.
+/// Returns the index that each client has in older disk buffers. There, OTLP exporters of different signals
+/// share a client if they differ only in their transport.
+///
+/// Those releases compared URLs with variables as they were written, so clients are grouped only if
+/// `has_literal_urls` is true.
 fn former_places(clients: &[&mut Map<String, Value>], has_literal_urls: bool) -> Vec<usize> {
     const ACCESS: [&str; 7] =
         ["headers", "tls_config", "proxy_url", "basic_auth", "authorization", "oauth2", "sigv4"];
@@ -355,7 +370,7 @@ fn former_grpc_url(url: &str) -> String {
     format!("{}:4318", host.map_or(url, |(host, _)| host))
 }
 
-/// Scheme and host of a URL. Slashes inside of variables do not begin its path.
+/// Returns the scheme, host and port of a URL. A slash inside a `${…}` variable does not begin the path.
 fn origin(url: &str) -> &str {
     let host = url.find("://").map_or(0, |end| end + 3);
     let is_in_variable = |at: usize| url[..at].rfind("${") > url[..at].rfind('}');

@@ -23,7 +23,8 @@ const DECISIVE_KEYS: [&str; 9] = [
 pub struct ConfigText<'a> {
     /// The top-level sections that are plain YAML.
     pub sections: Value,
-    /// The lines of the remaining sections that apply regardless of the Helm values.
+    /// The lines of the remaining sections that have no template action and are outside any condition or
+    /// loop.
     unread_lines: Vec<&'a str>,
     /// Whether the whole text is plain YAML.
     pub is_complete: bool,
@@ -82,7 +83,8 @@ fn parse(text: &str) -> Option<Value> {
     config::yaml::parse(text).ok().filter(|file| file.is_object() && !text.contains("{{"))
 }
 
-/// The lines of each top-level section, each with whether it is inside a condition or loop.
+/// Splits `text` into top-level sections. Each line comes with a flag that says whether it is inside a
+/// template condition or loop.
 fn top_level_sections(text: &str) -> Vec<Vec<(&str, bool)>> {
     let (mut sections, mut depth) = (Vec::<Vec<_>>::new(), 0_usize);
     for line in text.lines() {

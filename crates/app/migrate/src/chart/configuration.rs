@@ -1,5 +1,11 @@
-//! Assembles the Loki, Mimir or Tempo configuration from the values as the original chart does, and translates it like a configuration
-//! file.
+//! Assembles the Loki, Mimir or Tempo configuration from the values as the original chart does, and
+//! translates it like a configuration file.
+//!
+//! `take_all` works in three steps:
+//!
+//! - It merges the chart's default configuration with the values that `sections` lists.
+//! - It translates the result, and reports each key's effect under its path in the values (`place_of`).
+//! - It adds the translation to the new values, moving some settings to dedicated chart values (`lift`).
 
 use super::config_text::ConfigText;
 use super::remainder::is_disabled;
@@ -16,7 +22,7 @@ use std::sync::LazyLock;
 /// Effect of a key for which Trefoil's chart has a setting of its own.
 pub const SET_BY_CHART: KeyEffect = not_needed("Trefoil's chart sets it");
 
-/// Effect of a URL or a named section that stands for Loki's object store.
+/// Effect of a URL or a named section that specifies Loki's object store.
 pub const UNREAD_STORE: KeyEffect =
     ignored("this way to name a store is not translated; name the store in the value bucket");
 
@@ -77,6 +83,8 @@ pub fn take_all(file: &mut Value, translated: &mut TranslatedValues) {
                     .extend(text.effect_of_rest(chart).map(|effect| ((*place).to_owned(), effect)));
                 text.sections
             }
+            // The configuration text already fixes this section, so the value is ignored. That is reported
+            // unless the value is the chart's default.
             Some(value)
                 if !section.is_empty() && is_fixed(section) && !place.starts_with("loki.storage.") =>
             {
@@ -312,7 +320,8 @@ fn has_expansion_key(file: &Value) -> bool {
     })
 }
 
-/// Writes `$` for the `$$` of a configuration in which variables were expanded. Trefoil's chart needs that escape only before `{`.
+/// Replaces `$$` with `$` in a configuration whose original expanded variables. `$${` is kept, because
+/// Trefoil's chart needs the escape only there.
 fn unescape_dollars(value: &mut Value) {
     match value {
         Value::String(text) => {

@@ -10,7 +10,8 @@ use config::Config;
 use serde_json::Value;
 use std::sync::LazyLock;
 
-/// Paths in the original and translated values at which an empty list overrides a default or the limit for all tenants.
+/// Paths in the original and translated values at which an empty list is kept, because it overrides a default
+/// or the limit for all tenants.
 const KEPT_LISTS: &str = "config runtimeConfig loki.runtimeConfig per_tenant_overrides tempo.per_tenant_overrides alertmanager.config \
     promtail.tolerations agent.tolerations";
 
@@ -18,7 +19,7 @@ const KEPT_LISTS: &str = "config runtimeConfig loki.runtimeConfig per_tenant_ove
 const LABEL_MAPS: [&str; 6] =
     ["nodeSelector", "labels", "annotations", "podLabels", "podAnnotations", "commonLabels"];
 
-/// Targets of the translation that have a default in Trefoil's chart, also below a role.
+/// Values that have a default in Trefoil's chart. Each also counts below `roles.NAME`.
 const WITH_DEFAULTS: &str = "replicas resources autoscaling.maxReplicas autoscaling.cpuPercent persistence.enabled persistence.size \
     serviceAccount.create networkPolicy.enabled sidecar.rules.label agent.resources agent.tolerations agent.priorityClassName \
     agent.rbac.create agent.interval agent.dashboards.selector agent.operator.alertmanagerConfigs.matcherStrategy";
@@ -31,7 +32,8 @@ pub fn remove(values: &mut Value) {
 
 fn remove_below(section: &mut Value, path: &str) {
     let Value::Object(keys) = section else { return remove_nulls(section) };
-    // In k8s-monitoring, these maps name labels of pods, and an empty name turns one off.
+    // The maps below `podLogs` in k8s-monitoring are an exception. They name labels of pods, and an empty
+    // name turns one off.
     let has_labels =
         path.rsplit('.').next().is_some_and(|name| LABEL_MAPS.contains(&name)) && !is_within(path, "podLogs");
     keys.retain(|key, value| {
@@ -59,7 +61,8 @@ pub fn written_at<'a>(tree: &'a Value, path: &str) -> Option<&'a Value> {
     path.split('.').try_fold(tree, |section, key| section.get(key))
 }
 
-/// Reports the empty values in `written` whose translated targets are not empty. `file` also includes the defaults of the original chart.
+/// Adds a note about the values that the user left empty in `written`, but whose targets in Trefoil's chart
+/// are not empty. `file` is `written` together with the defaults of the original chart.
 pub fn note_replaced(written: &Value, file: &Value, translated: &mut TranslatedValues) {
     let TranslatedValues { chart, values, effects, notes, targets } = translated;
     let used = effects.iter().filter_map(|(path, effect)| match effect {
@@ -72,6 +75,8 @@ pub fn note_replaced(written: &Value, file: &Value, translated: &mut TranslatedV
     for (path, target) in
         targets.iter().map(|(path, target)| (path.as_str(), target.as_str())).chain(used.clone())
     {
+        // No note is needed if another value sets the same target, if an empty value is known to be harmless,
+        // or if its section is disabled.
         let is_replaced = written_at(written, path).is_some_and(tree::is_empty)
             && has_value(values, target)
             && !used.iter().any(|other| other.1 == target && other.0 != path)

@@ -1,7 +1,8 @@
 //! Values that decide who can reach the server: Services, network policies, and proxies in front of it.
 //!
-//! A translation never exposes more than the original. Trefoil's Service leads to all signals, the UI and the administration, so it
-//! stays inside the cluster. A protection that cannot be translated makes the translation fail.
+//! A translation never exposes more than the original. Trefoil's Service gives access to all signals, the UI
+//! and the administration, so it stays inside the cluster. A protection that cannot be translated makes the
+//! translation fail.
 
 use super::remainder::is_disabled;
 use super::tables::{OPEN_TO_ALL_PODS, PODS};

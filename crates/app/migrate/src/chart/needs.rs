@@ -60,6 +60,8 @@ pub fn judge(translated: &mut TranslatedValues) {
     }
 }
 
+/// Finds Helm template actions that Trefoil's chart cannot expand. Like the other checks, it returns the path
+/// of each faulty value with the reason.
 fn helm_actions(values: &Value) -> Vec<(String, String)> {
     let has_action = |(path, text): &(String, &str)| {
         let action = if path.starts_with("extraObjects") { &FOREIGN_ACTION } else { &HELM_ACTION };
@@ -70,6 +72,7 @@ fn helm_actions(values: &Value) -> Vec<(String, String)> {
     texts(values, "").into_iter().filter(has_action).map(|(path, _)| (path, reason.to_owned())).collect()
 }
 
+/// Finds absolute file paths below `place` that no volume of `pods` provides.
 fn missing_files(values: &Value, place: &str, pods: &str) -> Vec<(String, String)> {
     let is_missing = |(key, path): &(String, &str)| {
         path.starts_with('/')
@@ -85,13 +88,15 @@ fn missing_files(values: &Value, place: &str, pods: &str) -> Vec<(String, String
     texts(values, place).into_iter().filter(is_missing).map(|(key, path)| (key, reason(path))).collect()
 }
 
-/// Finds `${NAME}` in upper case, which the chart always expands, without a definition or a default.
+/// Finds the upper-case variables such as `${NAME}` that have neither a definition nor a default. The chart
+/// always expands them.
 fn missing_variables(values: &Value, place: &str, pods: &str) -> Vec<(String, String)> {
     // `extraEnvFrom` may define any variable, because the keys of its Secrets and ConfigMaps are not known here.
     if !items(values, &joined(pods, "extraEnvFrom")).is_empty() {
         return Vec::new();
     }
     let all = texts(values, place);
+    // A named group of a regular expression also counts as a definition.
     let is_defined = |name: &str| {
         GIVEN_VARIABLES.contains(&name)
             || items(values, &joined(pods, "extraEnv")).iter().any(|variable| variable["name"] == name)

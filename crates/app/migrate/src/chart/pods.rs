@@ -7,7 +7,8 @@ use crate::effect::{KeyEffect, ignored, not_needed, refused};
 use crate::tree::{self, joined, take};
 use serde_json::Value;
 
-/// The pod settings that are lists and get concatenated. Each has its name in Trefoil's chart and the key that identifies an item.
+/// The pod settings that are lists and get concatenated. Each entry has the name in the original chart, the
+/// name in Trefoil's chart, and the key that identifies an item (empty if there is none).
 const LISTS: [(&str, &str, &str); 5] = [
     ("env", "extraEnv", "name"),
     ("extraEnv", "extraEnv", "name"),
@@ -28,7 +29,8 @@ const SIMPLE_SCALABLE: &[&str] = &["write", "read", "backend"];
 pub struct Pods(Vec<(&'static str, &'static str)>);
 
 impl Pods {
-    /// Sets `mode` or `replicas`, and takes the pods that the original does not run out of `file`.
+    /// Sets `mode` or `replicas` in the translated values, and removes the pods that the original does not
+    /// run from `file`. Returns the pods that it does run.
     pub fn take_mode(file: &mut Value, translated: &mut TranslatedValues) -> Self {
         let of_modes = |pods: &str| SINGLE_BINARY.contains(&pods) || SIMPLE_SCALABLE.contains(&pods);
         let kinds = match translated.chart {
@@ -49,6 +51,7 @@ impl Pods {
             tree::set(&mut translated.values, "mode", "distributed".into());
             return Self(running);
         };
+        // Outside the distributed mode, the pods that run all roles do the work of the others too.
         let pods =
             running.into_iter().map(|(pods, role)| (pods, if role.is_empty() { role } else { NO_PODS }));
         Self::equal(pods.collect(), if kinds == SIMPLE_SCALABLE { 3 } else { 1 }, file, translated)
@@ -116,7 +119,7 @@ impl Pods {
         }
     }
 
-    /// Effects of the settings of these pods.
+    /// Returns the translation table for the settings of these pods: each path in the values with its effect.
     pub fn rows(&self) -> Vec<(String, KeyEffect)> {
         let mut rows = Vec::new();
         for (pods, role) in &self.0 {
@@ -167,7 +170,8 @@ fn take_loki_mode(file: &mut Value, translated: &mut TranslatedValues) -> Option
     kinds
 }
 
-/// Appends `own` to the list `target`. If two items have the same `identity`, the earlier one is kept.
+/// Appends `own` to the list `target`, without the variables that tune Go. If two different items have the
+/// same value under the key `identity`, the earlier one is kept and the conflict is reported.
 fn join(own: Vec<Value>, target: &str, identity: &str, translated: &mut TranslatedValues) -> KeyEffect {
     let mut effect = not_needed("these variables tune programs in Go");
     let mut conflicts = Vec::new();
@@ -192,6 +196,7 @@ fn join(own: Vec<Value>, target: &str, identity: &str, translated: &mut Translat
 /// Returns the effect of the setting `key` for the pods of `role`, which is empty for pods with all roles. Returns `None` for a volume that
 /// these pods lack.
 fn of_role(role: &str, key: &str, effect: &KeyEffect) -> Option<KeyEffect> {
+    // This prefix covers both `persistence` and `persistentVolume`.
     if key.starts_with("persisten") {
         // All volumes have one size.
         return ["", "ingester"].contains(&role).then(|| effect.clone());

@@ -50,12 +50,13 @@ pub fn walk(
     empty::remove(&mut file);
     let walk = Walk { table: &table, schema: &tree::empty(), others: &[], unknown: UNKNOWN };
     let Translation { file: mut values, effects } = walk.translate(&file);
+    // Values that earlier steps have set win over those from the table.
     tree::merge(&mut values, translated.values.take());
     translated.values = values;
     translated.effects.extend(effects);
 }
 
-/// Whether `section` has `enabled: false`, or 0, which is false in a template too.
+/// Whether `section` has `enabled: false`, or `enabled: 0`, which a Helm template also treats as false.
 pub fn is_disabled(section: &Value) -> bool {
     section.get("enabled").is_some_and(|enabled| !tree::is_empty(enabled) && is_unset(enabled))
 }

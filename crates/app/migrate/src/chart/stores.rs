@@ -1,5 +1,9 @@
-//! Translates values for the Loki, Mimir and Tempo charts. They contain pod settings, and keys of the product's configuration, which are
-//! translated like a configuration file.
+//! Translates values for the Loki, Mimir and Tempo charts. They contain pod settings, and keys of the
+//! product's configuration, which are translated like a configuration file.
+//!
+//! `translate` works on a copy of the values. Each `take_` function removes the values that need special
+//! handling, and `remainder::walk` translates the rest by tables. The last steps adjust the result, such as
+//! its bucket and its rule folders.
 
 use super::pods::{self, Pods};
 use super::remainder::{self, replaced_pods};
@@ -80,7 +84,8 @@ fn take_bucket_name(file: &mut Value, translated: &mut TranslatedValues) {
     }
 }
 
-/// Moves the routes and receivers of alerts, which are a text in the chart of Mimir, out of `file`.
+/// Moves Mimir's `alertmanager.fallbackConfig`, a YAML text with alert routes and receivers, into the value
+/// `alertmanager`.
 fn take_receivers(file: &mut Value, translated: &mut TranslatedValues) {
     let place = "alertmanager.fallbackConfig";
     let Some(text) = take(file, place) else { return };
@@ -98,7 +103,7 @@ fn take_rules(file: &mut Value, translated: &mut TranslatedValues) {
     let groups = items(file, "loki.alerting_groups").to_vec();
     if !groups.is_empty() {
         take(file, "loki.alerting_groups");
-        // JSON is YAML.
+        // The groups are written as JSON, which is valid YAML.
         let files = Map::from_iter([("rules.yaml".to_owned(), json!({"groups": groups}).to_string().into())]);
         objects::add_rules(translated, "fake", "additional-rules", &files);
         translated.report("loki.alerting_groups", used_as("rules"));
@@ -108,7 +113,7 @@ fn take_rules(file: &mut Value, translated: &mut TranslatedValues) {
     };
     for (number, (tenant, files)) in (1..).zip(&tenants) {
         let Some(files) = files.as_object() else { return };
-        // The charts' examples end with .txt.
+        // File names must end with `.yaml`, whereas those in the charts' examples end with `.txt`.
         let files = files
             .iter()
             .map(|(name, text)| (format!("{}.yaml", name.trim_end_matches(".yaml")), text.clone()));
@@ -192,7 +197,8 @@ fn has_unread_store(effects: &Effects) -> bool {
     effects.iter().any(|(path, effect)| *effect == configuration::UNREAD_STORE && names_store(path))
 }
 
-/// The chart `loki` collects rules with a sidecar by default. They take effect if its ruler reads the folder of that sidecar.
+/// Enables the rules sidecar if the original relies on it without saying so. The chart `loki` runs that
+/// sidecar by default, and its rules take effect if the ruler reads the sidecar's folder.
 fn keep_default_sidecar(file: &Value, translated: &mut TranslatedValues) {
     let written = tree::text(file, "sidecar.rules.folder").unwrap_or("/rules");
     let mut read = RULE_FOLDERS.iter().filter_map(|key| tree::text(&translated.values["config"], key));

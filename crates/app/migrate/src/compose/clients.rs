@@ -53,6 +53,8 @@ pub fn report(
             &serde_json::json!({"server": {"http_path_prefix": source.config.server.http_path_prefix}}),
         );
         let (name, old) = (&source.name, format!("{}:{}{prefix}", source.name, source.port));
+        // The old address stays valid if the port and the path prefix are unchanged, because the old name
+        // becomes an alias.
         let mut is_same = source.port == address.port && prefix == address.prefix;
         if !proxies.is_empty() && sources.len() > 1 {
             notes.attention.push(format!(
@@ -95,7 +97,8 @@ pub fn report(
     proxied
 }
 
-/// The texts that name the HTTP port of `source`, each with its place and line.
+/// Returns the texts that mention the HTTP address of `source`, each with its place for a note: `file:line`,
+/// or the key of a service. `localhost` counts only in the source's own texts, or if `is_on_host` is set.
 fn find<'t>(
     texts: &'t [Text],
     source: &Source,
@@ -163,6 +166,8 @@ fn texts(project: &Project, sources: &[Source], variables: &Variables) -> Vec<Te
         for path in
             own_files(service, &mounts, project, variables).into_iter().filter(|path| !skipped.contains(path))
         {
+            // A file that several services use is searched once, and counts as a proxy's if any of them is a
+            // proxy.
             let user = files.entry(path).or_insert((name, is_of_proxy));
             if is_of_proxy {
                 *user = (name, true);
@@ -182,7 +187,8 @@ fn texts(project: &Project, sources: &[Source], variables: &Variables) -> Vec<Te
     texts
 }
 
-/// The files that `service` gets from the project. Other directories of the host, such as `/var/log`, hold no configuration.
+/// Returns the files that `service` gets from the project: its `env_file` entries, its build context and its
+/// mounts. Directories mounted by an absolute path, such as `/var/log`, are taken to hold no configuration.
 fn own_files(service: &Value, mounts: &Mounts, project: &Project, variables: &Variables) -> Vec<PathBuf> {
     let in_project = |written: &Value| {
         super::mounts::normalized(&project.directory.join(variables.interpolate(&text(written))))

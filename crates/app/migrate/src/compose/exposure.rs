@@ -12,7 +12,7 @@ use std::collections::BTreeSet;
 
 const LOOPBACK: &str = "127.0.0.1";
 
-/// Whether the containers do not use the network of the host.
+/// Whether none of the containers uses the host's network.
 pub fn has_own_network(sources: &[Source]) -> bool {
     sources.iter().all(|source| source.service["network_mode"] != "host")
 }
@@ -74,10 +74,11 @@ struct PortMapping {
     written: Value,
 }
 
+/// Parses the `ports` of a source, in the long form or the short form `[[IP:]HOST_PORT:]CONTAINER_PORT`.
 fn published(source: &Source, variables: &Variables) -> Vec<PortMapping> {
     let parse = |entry: &Value| {
         let short = text(entry);
-        // One variable may hold several fields.
+        // Variables are kept as they are written, unless one of them holds several fields.
         let resolved = variables.interpolate(&short);
         let is_whole = project::fields(&short).len() == project::fields(&resolved).len();
         let [host_ip, host_port, target] = match project::fields(if is_whole { &short } else { &resolved })[..]
@@ -113,6 +114,10 @@ fn receiver_ports(source: &Source) -> Vec<u16> {
 }
 
 /// Returns the `ports` of the new service. The ports of the host stay the same.
+///
+/// Ports of span receivers are kept as they are, HTTP ports are mapped to the new HTTP port, and all others
+/// are dropped. An HTTP port is restricted to the loopback address unless every replaced service was
+/// published on the same address.
 pub fn ports(sources: &[Source], address: &Address, variables: &Variables, notes: &mut Notes) -> Vec<Value> {
     let is_published_on = |source: &Source, ip: &str| {
         published(source, variables).iter().any(|port| {

@@ -56,6 +56,8 @@ pub fn redirect(sources: &mut [Source], address: &Address, variables: &Variables
     let is_isolated =
         sources.iter().all(|source| !source.service.is_null()) && exposure::has_own_network(sources);
     let replaced = OldAddresses { services, is_isolated, variables };
+    // `has_own_span_metrics` is set if Tempo did not write its span metrics to a replaced service.
+    // `unconnected` has the indexes of the sources that sent no alerts to a replaced one.
     let (mut has_own_span_metrics, mut unconnected) = (false, Vec::new());
     for (at, source) in sources.iter_mut().enumerate() {
         let had_local_server = remove_remote_writes(source, &replaced, notes);
@@ -108,7 +110,8 @@ fn remove_remote_writes(source: &mut Source, replaced: &OldAddresses<'_>, notes:
     true
 }
 
-/// Keeps the span metrics, which Prometheus did not have, out of its remote writes.
+/// Keeps the span metrics out of the remote write targets that did not get them before. Tempo's own targets
+/// only get a name.
 fn keep_span_metrics_apart(source: &mut Source) {
     let servers = source.settings.get_mut("remote_write").and_then(Value::as_array_mut).into_iter().flatten();
     for (number, server) in (1..).zip(servers.filter_map(Value::as_object_mut)) {
@@ -199,6 +202,7 @@ fn redirect_scrapes(source: &mut Source, replaced: &OldAddresses<'_>, address: &
 }
 
 /// Reports the destinations of one service that now also receive the alerts or samples of the other services.
+/// `unconnected` has the indexes of the sources that sent no alerts to a replaced Alertmanager.
 fn note_shared_destinations(sources: &[Source], unconnected: &[usize], notes: &mut Notes) {
     let has_any = |source: &Source, keys: &[&str]| {
         keys.iter().any(|key| tree::at(&source.settings, key).is_some_and(|value| !tree::is_empty(value)))

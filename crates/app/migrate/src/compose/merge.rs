@@ -1,4 +1,8 @@
 //! Combines the settings of the replaced services. One port and one set of limits serve them all.
+//!
+//! `require_agreement` first rejects services whose access protection differs. `combine` then merges the
+//! settings key by key. If two services differ in a key, a value that the user set beats a product's default.
+//! Otherwise the tables below say which value wins, and any other conflict is rejected.
 
 use super::names;
 use super::notes::Notes;
@@ -54,7 +58,8 @@ pub fn path_prefix(settings: &Value) -> String {
     }
 }
 
-/// Refuses services that protect their ports differently. The stricter setting would lock out clients, and the other would expose data.
+/// Rejects services that protect their ports differently. The stricter setting would lock out clients, and
+/// the other would expose data. The path prefix is kept only if all services have the same one.
 pub fn require_agreement(sources: &mut [Source], notes: &mut Notes) {
     type Differs = fn(&Config, &Config) -> bool;
     let checks: [(&str, Differs); 5] = [
@@ -67,7 +72,8 @@ pub fn require_agreement(sources: &mut [Source], notes: &mut Notes) {
         ("the listen address", |a, b| listen_address(a) != listen_address(b)),
     ];
     for (at, (subject, differs)) in checks.into_iter().enumerate() {
-        // Alertmanager has no tenants, so it is compatible with both single-tenant and multi-tenant servers.
+        // The first two checks skip Alertmanager. It has no tenants, so it is compatible with both
+        // single-tenant and multi-tenant servers.
         let mut compared = sources.iter().filter(|source| at > 1 || source.stores_data());
         let Some(first) = compared.next() else { continue };
         let others = names(compared.filter(|other| differs(&first.config, &other.config)));
@@ -218,6 +224,8 @@ impl Merger<'_> {
         }
     }
 
+    /// Merges the `value` that `source` has at `path`, and notes any conflict with an earlier service.
+    /// `defaults` are those of the source's product.
     fn add(&mut self, path: String, value: &Value, source: &Source, defaults: &Value) {
         let is_default = tree::at(defaults, &path) == Some(value);
         let (Some(old), Some((owner, was_default))) =

@@ -125,6 +125,8 @@ impl Parts<'_> {
         all.filter(|(name, _)| !self.waits_for_replaced(name)).collect()
     }
 
+    /// Whether the service `name` is a replaced one, or depends on one directly or indirectly through
+    /// `depends_on` or `links`.
     fn waits_for_replaced(&self, name: &str) -> bool {
         let (mut open, mut seen) = (vec![name.to_owned()], BTreeSet::new());
         while let Some(name) = open.pop() {
@@ -142,7 +144,11 @@ impl Parts<'_> {
         false
     }
 
-    /// Adds the mounts of the replaced services at their paths, and the old data below `/old`. All are read-only.
+    /// Adds the mounts of the replaced services at their paths, and the old data below `/old`. All are
+    /// read-only.
+    ///
+    /// Mounts that the settings need are placed first. If a mount overlaps one of another service or one of
+    /// Trefoil's own paths, it is rejected if it is needed, and otherwise dropped.
     fn add_mounts(&self, service: &mut Map<String, Value>, notes: &mut Notes) {
         add_item(service, "volumes", format!("./{CONFIG_FILE}:{CONFIG_PATH}:ro").into());
         add_item(service, "volumes", format!("{VOLUME}:{DATA_DIRECTORY}").into());
@@ -186,7 +192,8 @@ impl Parts<'_> {
         }
     }
 
-    /// Returns the sections of the other services that depend on a replaced one.
+    /// Returns the YAML that makes the remaining services depend on and link to the new service instead of a
+    /// replaced one.
     fn changes_of_others(&self, notes: &mut Notes) -> Result<String> {
         let mut sections = String::new();
         for (name, service) in self.project.services().filter(|(name, _)| !self.is_replaced(name)) {
@@ -255,7 +262,8 @@ fn is_obsolete(source: &Source, mount: &Mount) -> bool {
         || paths.any(|path| path.starts_with(&mount.target))
 }
 
-/// Replaces the names in `USER:GROUP` that the old images have, but the new one lacks.
+/// Replaces the names in `USER:GROUP` with numeric ids if the old images have these names and the new one
+/// lacks them.
 fn with_ids(user: &str) -> String {
     let id = |name| match name {
         "root" => "0",

@@ -1,7 +1,11 @@
 //! Handles variables in Compose files and configuration files.
 //!
-//! Their values may be secrets, so the result must keep the variables instead of their values. During the translation, each variable is
-//! replaced by a placeholder, which is a plain word.
+//! Their values may be secrets, so the result must keep the variables instead of their values. During the
+//! translation, each variable is replaced by a placeholder, which is a plain word such as
+//! `trefoilvariable0x`.
+//!
+//! `keep_of_compose` and `keep_of_file` create the placeholders, and pass the variables on to the new
+//! service. `resolve` turns a placeholder into its value, and `show` and `write` turn it back into `${NAME}`.
 
 use super::notes::Notes;
 use super::project::{self, change_texts};
@@ -58,7 +62,7 @@ enum Origin {
     Entry(Value),
     /// An entry of `env_file`.
     File(Value),
-    /// This process, which stands for the container if there is no Compose file.
+    /// The environment of this process, which is used for the container if there is no Compose file.
     Process,
 }
 
@@ -253,7 +257,8 @@ fn read_env_file(path: &Path) -> Result<Vec<(String, String)>> {
 /// A callback that takes a variable's name, its text as written, and its value, and returns the replacement text.
 type Replacer<'a> = &'a mut dyn FnMut(&str, &str, String) -> String;
 
-/// Replaces the variables in `text`, which has the syntax of Compose.
+/// Replaces the variables in `text`, which has the syntax of Compose: `$NAME`, `${NAME}`, `${NAME:-default}`
+/// and `${NAME:+alternative}`. With the colon, an empty value counts as unset. `$$` is a dollar sign.
 fn interpolate(text: &str, values: &BTreeMap<String, String>, depth: usize, replace: Replacer<'_>) -> String {
     let name_length =
         |text: &str| text.find(|c: char| !c.is_ascii_alphanumeric() && c != '_').unwrap_or(text.len());
@@ -261,6 +266,7 @@ fn interpolate(text: &str, values: &BTreeMap<String, String>, depth: usize, repl
     while let Some(at) = rest.find('$') {
         replaced.push_str(&rest[..at]);
         rest = &rest[at..];
+        // `inner` is the reference without `$` and braces, and `length` is its whole length.
         let (inner, length) = match rest.strip_prefix("${").map(closing_brace) {
             Some(Some(end)) => (&rest[2..2 + end], end + 3),
             Some(None) => break,

@@ -1,4 +1,7 @@
-//! A query of a rule as Grafana sends it to its data source: language, range, step and variables.
+//! Reconstructs a query of a Grafana alert rule as Grafana sends it to its data source.
+//!
+//! `DataQuery::new` decides the language (`is_loki`), computes the range and the step (`window`), replaces
+//! variables such as `$__interval` (`with_variables`), and writes the result as PromQL.
 
 use super::label_names::{self, LabelNames};
 use super::text;
@@ -37,7 +40,9 @@ pub struct Window {
 }
 
 impl Window {
-    /// The points of `expression` as a subquery. It is one step longer, because a range query includes its start.
+    /// Returns a subquery that yields the points of `expression` in this window. Its range is one step
+    /// longer, because a range query includes its start and a subquery does not. Ten minutes in steps of one
+    /// give `(expression)[11m:1m]`.
     pub fn subquery(self, expression: &str) -> String {
         let Self { range_seconds, step_seconds, offset_seconds } = self;
         let offset =
@@ -53,7 +58,8 @@ impl Window {
 /// A query of Prometheus or Loki.
 #[derive(Clone, Debug)]
 pub struct DataQuery {
-    /// The query in PromQL, which no rule file takes for LogQL. A Loki query is wrapped in `logql(…)`.
+    /// The query in PromQL, written so that a rule file cannot mistake it for LogQL. A Loki query is wrapped
+    /// in `logql(…)`.
     pub promql: String,
     /// The text of a query of Loki.
     pub logql: Option<String>,
@@ -108,6 +114,7 @@ impl DataQuery {
                 (promql, label_names::of_promql(&expr))
             }
         };
+        // An instant query in the past becomes the last point of a one-second subquery at that offset.
         if is_instant && window.offset_seconds > 0 {
             let moment = Window { range_seconds: 0, step_seconds: 1, ..window };
             promql = format!("last_over_time({})", moment.subquery(&promql));
@@ -150,6 +157,11 @@ fn is_loki(node: &Value) -> Result<bool> {
     }
 }
 
+/// Computes the range, the offset and the step of a query.
+///
+/// For Loki, the step is the configured one, or else the interval, raised to stay within `POINTS_MAX`. For
+/// Prometheus, it is the round step whose number of points comes nearest to covering the range, but at least
+/// the interval.
 fn window(node: &Value, is_loki: bool) -> Result<Window> {
     let number = |value: &Value| value.as_i64().unwrap_or(0).clamp(0, i32::MAX.into());
     let (model, offset_seconds) = (&node["model"], number(&node["relativeTimeRange"]["to"]));

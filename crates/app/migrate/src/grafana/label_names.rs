@@ -43,7 +43,9 @@ pub struct Pairing {
 }
 
 impl LabelNames {
-    /// Grafana pairs two series if the labels of one are a subset of the other's. Returns `None` if they never are.
+    /// Decides how the series of this operand are paired with those of `right`. Grafana pairs two series if
+    /// the labels of one are a subset of the other's, so the pairing is `on` the smaller set. Returns `None`
+    /// if neither set is a subset of the other.
     pub fn pair(&self, right: &Self) -> Option<Pairing> {
         let equal = |keeps_right, is_certain| Some(Pairing { on: String::new(), keeps_right, is_certain });
         let subset = |names: &BTreeSet<String>, keeps_right, is_certain| {
@@ -64,7 +66,8 @@ impl LabelNames {
     }
 }
 
-/// Returns `None` if the names depend on the data.
+/// Returns the label names of the series of `expr`; `None` if they depend on the data. For example, `sum by
+/// (job) (up)` gives `job`, and `up` gives `None`.
 pub fn of_promql(expr: &Expr) -> Option<BTreeSet<String>> {
     let has_series = |expr: &&Expr| matches!(expr.value_type(), ValueType::Vector | ValueType::Matrix);
     match expr {
@@ -99,7 +102,7 @@ pub fn of_promql(expr: &Expr) -> Option<BTreeSet<String>> {
     }
 }
 
-/// Returns `None` if the names depend on the data.
+/// Like `of_promql`, for a LogQL metric query.
 pub fn of_logql(expr: &MetricExpr) -> Option<BTreeSet<String>> {
     match expr {
         MetricExpr::Vector(vector) => grouped(vector.op.text(), vector.grouping.as_ref()),
@@ -151,6 +154,8 @@ pub fn has_several_metrics(expr: &Expr) -> bool {
     }
 }
 
+/// Returns the label names after an aggregation: those of its `by` clause, or none without a clause. They are
+/// unknown with `without`, and for the `SELECTING` operators.
 fn grouped(operator: &str, grouping: Option<&Grouping>) -> Option<BTreeSet<String>> {
     let is_known = !SELECTING.contains(&operator) && grouping.is_none_or(|grouping| !grouping.without);
     is_known.then(|| grouping.iter().flat_map(|grouping| grouping.labels.clone()).collect())

@@ -59,7 +59,8 @@ struct Parser<'a> {
 }
 
 impl<'a> Parser<'a> {
-    /// Reads operands with the operators between them that bind more tightly than `weaker`.
+    /// Parses an operand and the following operators whose precedence is higher than `weaker` (precedence
+    /// climbing).
     fn expression(&mut self, weaker: u8, mut depth: usize) -> Option<Math> {
         let mut left = self.operand(depth)?;
         loop {
@@ -73,6 +74,7 @@ impl<'a> Parser<'a> {
         }
     }
 
+    /// Parses one operand. Unary operators become binary ones: `-x` is `0 - x`, and `!x` is `x == 0`.
     fn operand(&mut self, depth: usize) -> Option<Math> {
         if depth > DEPTH_MAX {
             None
@@ -92,6 +94,7 @@ impl<'a> Parser<'a> {
             self.rest.trim_start().starts_with('(').then_some(())?;
             Some(Math::Call(name.to_owned(), Box::new(self.operand(depth + 1)?)))
         } else {
+            // In a number, a sign is allowed only directly after the `e` of an exponent.
             let mut previous = ' ';
             let is_part = |c: char| {
                 let is_sign =

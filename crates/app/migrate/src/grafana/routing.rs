@@ -1,4 +1,4 @@
-//! Notification policies and mute timings of Grafana as a configuration of the Alertmanager.
+//! Translates Grafana's notification policies and mute timings into an Alertmanager configuration.
 
 use super::{Report, list, scalar_text, text};
 use serde_json::{Value, json};
@@ -62,6 +62,8 @@ pub fn config(parts: Parts<'_>, report: &mut Report) -> Value {
     config
 }
 
+/// Translates a policy and its children into a route. An object matcher such as `["team", "=", "shop"]`
+/// becomes `team="shop"`.
 fn route(policy: &Value) -> Value {
     let kept = ROUTE_KEYS.iter().filter_map(|key| Some(((*key).to_owned(), policy.get(key)?.clone())));
     let mut route = Value::Object(kept.filter(|(_, value)| !value.is_null() && value != "").collect());

@@ -1,4 +1,9 @@
-//! The rulers of a cluster: which of them hold the alerts of a tenant, and which evaluates a rule group.
+//! Decides which rulers of a cluster hold the alerts of a tenant, and which one evaluates a rule group.
+//!
+//! Both follow from a ranking of the rulers. A tenant's *holders* are the first `HOLDERS_MAX` rulers in its
+//! ranking, and share its alert state. A group is evaluated by the first ruler in its own ranking that is
+//! able to (`is_own`). `fate` decides whether a group that has stopped reporting was removed or is only not
+//! being evaluated.
 
 use crate::alerting_switch::AlertingSwitch;
 use alert_state::Header;
@@ -191,7 +196,8 @@ impl Rulers {
 }
 
 impl Assignment for Rulers {
-    /// A ruler evaluates a group unless a ruler that ranks before it reports that it can evaluate the group.
+    /// A ruler evaluates a group unless a ruler that ranks before it reports that it can evaluate the group,
+    /// or `EVALUATORS_MAX` of those rulers are already failing at it.
     fn is_own<'a>(&'a self, group: &'a GroupKey) -> BoxFuture<'a, bool> {
         Box::pin(async move {
             let has_group = self.own_ability(group) != Ability::Lacking;
@@ -219,6 +225,8 @@ impl Assignment for Rulers {
         })
     }
 
+    /// Whether this node may be in the minority of a network partition: more than half of the members appear
+    /// unhealthy, and a ruler is among them.
     fn is_cut_off(&self) -> bool {
         let view = self.members.view();
         let lost: Vec<_> = view.members().iter().filter(|status| !status.is_healthy).collect();
@@ -226,6 +234,8 @@ impl Assignment for Rulers {
         view.has_other_side() && has_lost_ruler && 2 * lost.len() > view.members().len()
     }
 
+    /// Returns the most by which this node's clock is ahead of a peer's, or 0. Leads of more than a minute
+    /// are ignored.
     fn clock_lead_ns(&self) -> i64 {
         let leads_ns = self.members.peer_clocks().into_iter().map(|peer| -peer.ahead_ns);
         leads_ns.filter(|lead_ns| *lead_ns <= base::unit::MINUTE_NS).fold(0, i64::max)

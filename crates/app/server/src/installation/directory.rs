@@ -25,7 +25,8 @@ impl Directory {
 /// The directories that a command line could refer to. The first is the one that version 0.1.0 uses.
 pub struct Candidates {
     directories: Vec<Directory>,
-    /// Whether the operator has chosen the first one, so that the others are only reported.
+    /// Whether the operator has chosen the first directory. If so, `choose` never picks another, and the
+    /// others are only reported.
     is_first_named: bool,
 }
 
@@ -38,6 +39,8 @@ impl Candidates {
         for product in Product::ALL {
             let path = source.data_directory(product, keys);
             let is_listed = directories.iter().any(|listed| listed.path == path);
+            // If the file names a directory for the suggested product, skip the products for which it names
+            // none.
             if is_listed || names_directory && product.named_directory(keys).is_none() {
                 continue;
             }
@@ -58,6 +61,9 @@ impl Candidates {
     pub fn add_those_of_image(&mut self, names_file: bool) {
         let Ok(outer) = std::env::current_dir() else { return };
         let (inner, of_file) = (Directory::at(Product::Trefoil.default_directory()), &self.directories[0]);
+        // `outer` is the working directory (`/data`), and `inner` is the default directory (`/data/data`). If
+        // one of them is a candidate, the other is added. `inner` goes first only if the command line does
+        // not name the file.
         if of_file.path == outer {
             self.is_first_named = names_file && of_file.has_data();
             self.directories.insert(usize::from(names_file), inner);
@@ -66,7 +72,8 @@ impl Candidates {
         }
     }
 
-    /// The directory that was last run with the file of `source`, or else the first one with data.
+    /// Returns the directory that was most recently started with the configuration file of `source`, or else
+    /// the first directory with data. Returns `None` if no eligible directory has data.
     pub fn choose(&self, source: &ConfigSource) -> Option<&Directory> {
         let eligible = if self.is_first_named { &self.directories[..1] } else { &self.directories };
         let starts = eligible.iter().filter_map(|directory| match &directory.usage {

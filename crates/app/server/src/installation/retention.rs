@@ -1,5 +1,9 @@
-//! Decides whether Prometheus' default retention applies. It is the only default that deletes data, so keys that merely resemble
-//! Prometheus' never turn it on.
+//! Decides whether Prometheus' default retention of 15 days applies. It is the only default that deletes
+//! data, so a configuration whose keys merely resemble Prometheus' never turns it on.
+//!
+//! `DefaultRetention::of` decides from the command line and the history of the data directory. Where these
+//! only suggest Prometheus, the result is `Unconfirmed`, and `confirm_retention` turns the default off if the
+//! bucket holds metrics that such a server would already have deleted.
 
 use super::Installation;
 use super::last_run::{DirectoryUse, modified};
@@ -19,7 +23,7 @@ use tenant_state::{Documents, StateKind};
 /// Timeout for reading the catalogue, which happens only at the first start in a directory.
 const CHECK_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// A server with a retention period has deleted a block at the latest this long after it expired.
+/// Maximum time between a block's expiry and its deletion by a server that has a retention period.
 const DELETION_DELAY_NS: i64 = DAY_NS;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -45,11 +49,14 @@ impl DefaultRetention {
         }
         let has_its_name = source.is_named_after(product);
         match *usage {
+            // The last run already kept metrics for 15 days or less (0 means forever), so the default deletes
+            // nothing that it would have kept.
             DirectoryUse::Recorded { ref last_run, .. }
                 if (1..=PROMETHEUS_RETENTION.ns()).contains(&last_run.metrics_retention_ns) =>
             {
                 Self::On
             }
+            // No server has run here, but a flag or the file's name points to Prometheus.
             DirectoryUse::New | DirectoryUse::Restored
                 if has_storage_path(&source.loki_flags) || has_its_name =>
             {
@@ -66,9 +73,11 @@ impl DefaultRetention {
     }
 }
 
-/// Whether version 0.1.0 had read this Prometheus-style file by `time`. Only such a file selects Prometheus'
-/// directory, which is proof enough. Any other directory may have been used before the file was written, so
-/// the file's modification time decides.
+/// Whether version 0.1.0 had read this Prometheus-style file by `time`.
+///
+/// If the data is in Prometheus' directory, that is proof enough, because only such a file selects that
+/// directory. Any other directory may have been used before the file was written, so the file must not have
+/// been modified after `time`.
 pub fn has_run_as_prometheus(source: &ConfigSource, time: SystemTime) -> bool {
     let has_its_directory = source.named_directory().is_none() || has_storage_path(&source.loki_flags);
     has_its_directory

@@ -23,6 +23,7 @@ pub(super) struct Group {
 }
 
 impl Group {
+    /// Adds `node` to the group that has these `settings`, and creates that group if necessary.
     pub fn add(groups: &mut Vec<Self>, settings: &Arc<RetentionSettings>, node: &Arc<str>, has_left: bool) {
         let at = groups.iter().position(|group| group.settings == *settings).unwrap_or_else(|| {
             groups.push(Self { settings: settings.clone(), staying: Vec::new(), left: Vec::new() });
@@ -88,10 +89,12 @@ fn differing_tenants(groups: &[Group]) -> BTreeSet<&str> {
     overridden.filter(differs).collect()
 }
 
-/// One text for each key that differs, such as `retention_period is 90d on a, b, but 3d on c`.
+/// Returns one text for each key that differs, such as `retention_period is 90d on a, b, but 3d on c`.
+/// `entries_of` must return the same keys in the same order for every group.
 fn differences(groups: &[Group], entries_of: impl Fn(&RetentionSettings) -> Vec<Entry>) -> Vec<String> {
     let all: Vec<Vec<Entry>> = groups.iter().map(|group| entries_of(&group.settings)).collect();
     let describe_key = |at: usize| {
+        // Each distinct value of this key, with the nodes that have it.
         let mut values: Vec<(&Entry, Vec<Arc<str>>)> = Vec::new();
         for (group, entry) in groups.iter().zip(all.iter().map(|entries| &entries[at])) {
             let nodes = group.staying.iter().chain(&group.left).cloned();
@@ -103,6 +106,7 @@ fn differences(groups: &[Group], entries_of: impl Fn(&RetentionSettings) -> Vec<
         values.iter_mut().for_each(|(_, nodes)| nodes.sort());
         values.sort_by(|a, b| a.1.cmp(&b.1));
         let text = |(at, (entry, nodes)): (usize, &(&Entry, Vec<Arc<str>>))| {
+            // Two different lists of rules can have the same public text, such as `one rule`.
             let looks_equal = values[..at].iter().any(|(earlier, _)| earlier.shown == entry.shown);
             format!("{} on {}", if looks_equal { "different" } else { &entry.shown }, names_text(nodes))
         };

@@ -1,4 +1,8 @@
 //! Stores this node's scrape records, and reads the records from the whole cluster.
+//!
+//! A scrape record is a sample of the `SCRAPE_DUE` metric that says when the next scrape is due. The nodes
+//! exchange these samples through the metrics store: `save_records` appends the new ones once a second, and
+//! `follow_records` queries them and merges them into `Scrapes`.
 
 use super::{INTERVAL, SKEW_NS_MAX, Sources};
 use api::context::SignalStore;
@@ -59,6 +63,7 @@ impl Sources {
             let result = append.append(batch.clone()).await;
             let error =
                 result.as_ref().map_or_else(|error| Some(error.to_string()), |ack| ack.series_text(&batch));
+            // Logs only the first of consecutive failures.
             if !std::mem::replace(&mut is_failing, error.is_some()) && is_failing {
                 tracing::warn!(error, "cannot store the records by which rules notice missing scrapes");
             }
@@ -89,8 +94,11 @@ impl Sources {
                 let range = TimeRange::new(since_ns - OVERLAP_NS, now_ns + SKEW_NS_MAX);
                 matches!(timeout(READ_TIMEOUT, self.read_records(select, range)).await, Ok(Ok(())))
             };
+            // Nothing needs to be read if all earlier records have been read and no node scrapes.
             let is_idle = whole_ns > 0 && whole_ns == read_ns && overdue_ns.is_none() && !self.has_scrapers();
             let tries_all = retry_at <= Instant::now();
+            // Try to read everything since `whole_ns`, going back at most a day. If that fails or is in
+            // backoff, read only the newest records.
             if is_idle || (tries_all && read(whole_ns.clamp(now_ns - 24 * HOUR_NS, now_ns)).await) {
                 whole_ns = now_ns;
                 backoff.reset();
@@ -117,7 +125,8 @@ impl Sources {
             matchers: vec![Matcher::new(METRIC_NAME, MatchOp::Equal, SCRAPE_DUE)?],
             ..Selection::new(Tenant::single(), Signal::Sample, range, budget)
         });
-        // Holds the newest record of each series. The key sorts the newest stale markers after all records.
+        // Holds the newest record and the newest stale marker of each series. The key starts with whether the
+        // sample is a stale marker, so the markers are merged after all records.
         let mut newest = BTreeMap::new();
         while let Some(run) = runs.try_next().await? {
             for (ts_ns, value) in

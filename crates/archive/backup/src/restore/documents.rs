@@ -1,4 +1,10 @@
 //! Merges the documents of a backup with those in the storage, and writes the result.
+//!
+//! `DocumentRestore::new` lists the documents, and `DocumentRestore::restore` handles those of one `Step`.
+//! For each document, `Item::read_saved` reads the backup's copy without erased values, `Writer::decide`
+//! merges it record by record with the storage's copy, and `Writer::try_merge` writes the result unless the
+//! document has changed meanwhile. A document that is damaged or exceeds a limit is reported as an omission,
+//! and the restore continues.
 
 use super::deletes::Erasures;
 use super::forms::{self, AUTHOR, Form, Step, form_of};
@@ -46,6 +52,7 @@ struct ItemResult {
     version: u64,
     /// The document that the storage had, if it was readable.
     before: Option<Document>,
+    /// Explains why the document was left out, if it was.
     omission: Option<String>,
 }
 
@@ -203,6 +210,7 @@ impl Item {
         Ok(read(&self.saved, &self.name).await?.and_then(|document| document.map(erase).transpose()))
     }
 
+    /// Returns the item for the document that holds this dashboard's version history.
     fn history(&self) -> Self {
         let name = self.name.replacen("/board/", "/board-history/", 1);
         Self { name, form: forms::HISTORY, ..self.clone() }
@@ -213,6 +221,7 @@ impl Writer<'_> {
     async fn restore(self, item: &Item, erasures: &[Erasure]) -> Result<ItemResult> {
         let saved = match item.read_saved(erasures).await? {
             Ok(Some(saved)) => saved,
+            // Only the storage has this document. Its records still count towards the tenant's limit.
             Ok(None) => {
                 let present = read(&item.storage, &item.name).await?.ok().flatten();
                 let content = present.and_then(|present| item.form.layout.parse(&present.content).ok());
@@ -240,6 +249,8 @@ impl Writer<'_> {
         }
     }
 
+    /// Makes one attempt to merge and write the document. Returns `None` if another writer changed it first,
+    /// so that the merge must be repeated.
     async fn try_merge(
         self,
         turn: Turn<'_>,
@@ -248,6 +259,7 @@ impl Writer<'_> {
         first_version: u64,
     ) -> base::Result<Option<ItemResult>> {
         let present = read(&item.storage, &item.name).await?;
+        // The version to replace. The write creates the version after it.
         let version = match &present {
             Ok(present) => present.as_ref().map_or(first_version - 1, |present| present.version),
             Err(_) => item.storage.versions(&item.name).await?.remove(&item.name).unwrap_or(0),
@@ -274,7 +286,7 @@ impl Writer<'_> {
             Err(error) => return (None, ItemResult { omission: item.unreadable(&error), ..result }),
         };
         let parse = |document: Document| layout.parse(&document.content).map(|content| (document, content));
-        // A damaged list of tokens no longer tells which were revoked.
+        // A damaged list of tokens is never replaced, because it no longer tells which tokens were revoked.
         let may_replace = !is_access(item.kind);
         match present.and_then(|present| present.map(parse).transpose()) {
             Ok(Some((document, mut content))) => {
@@ -296,9 +308,11 @@ impl Writer<'_> {
         }
     }
 
-    /// Restores a dashboard with its history. A dashboard's version numbers are its document's version
-    /// numbers, so a new document continues where the saved history ends, and any other write is one more
-    /// version.
+    /// Restores a dashboard with its history.
+    ///
+    /// A dashboard's version number is the version number of its document. If the storage lacks the
+    /// dashboard, its document is created with the newest version in the saved history. Any other write adds
+    /// one version.
     async fn restore_dashboard(self, item: &Item, saved: &[u8]) -> Result<ItemResult> {
         let (history, layout) = (item.history(), forms::HISTORY.layout);
         let parsed = history
@@ -312,6 +326,8 @@ impl Writer<'_> {
         let newest = versions.keys().next_back().map_or(1, |newest| *newest.max(&1));
         let mut result = self.merge(item, saved, newest).await?;
         versions.retain(|version, _| *version <= result.version && version + VERSIONS_MAX > result.version);
+        // The saved history lacks this write if it replaced a dashboard, or if the history is empty. Add the
+        // new version, and the replaced one if there is one.
         if result.is_written && (result.before.is_some() || versions.is_empty()) {
             let origin = format!(r#""savedMs":{},"by":"{AUTHOR}","#, self.now_ns / MS_NS);
             versions.extend(version_record(result.version, &origin, saved));

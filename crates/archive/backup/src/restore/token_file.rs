@@ -35,6 +35,8 @@ pub async fn restore(
     missing.retain(|token| !known.contains(&token.sha256));
 
     let origin = state.installation();
+    // `origin` is the ID of the installation that was backed up. `is_own_storage` says that the storage
+    // belongs to that installation, and `is_repeated` that an earlier restore has marked the storage.
     let is_own_storage = origin.is_some() && stored_id(storage).await?.as_deref() == origin;
     let is_repeated = read_storage_mark(storage).await?.is_some() || replaces(storage, origin).await?;
     let is_named = !config.trefoil.token_file.is_empty();

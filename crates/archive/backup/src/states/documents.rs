@@ -13,7 +13,7 @@ use tenant_state::documents::{Format, decode};
 use tenant_state::kind::Backup;
 use tenant_state::{Documents, StateKind};
 
-/// The folder of the format version. A state has it beside its documents.
+/// The folder that holds the storage format version. Each backup state has this folder next to its documents.
 const FORMAT_FOLDER: &str = "cluster/format";
 
 /// Objects that are copied or deleted at a time. Each is in memory as a whole.
@@ -54,7 +54,9 @@ pub async fn update(storage: &Bucket, state: &Bucket, tenant: Option<&Tenant>) -
     copy_version(storage, state, false).await?;
     let mut outdated = Vec::new();
     for (folder, kind) in kinds() {
-        // Delete requests and revoked tokens also apply to older states, so they stay if a storage has lost them.
+        // `live` holds the documents that the storage still has; the others are removed from the backup. It
+        // is `None` for delete requests and revoked tokens. These also apply to older states, so the backup
+        // keeps them even if the storage has lost them.
         let live: Option<BTreeSet<String>> = match kind.declaration().backup {
             Backup::Copied => Some(Documents::open(storage, kind).versions("").await?.into_keys().collect()),
             _ => None,

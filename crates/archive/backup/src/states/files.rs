@@ -51,7 +51,8 @@ pub fn link(from: &Path, to: &Path, names: &[String]) -> Result<UnsyncedFolders>
     Ok(changed)
 }
 
-/// Returns false if both are the same file already.
+/// Makes `target` a hard link to `source`, replacing any other file of that name. Returns false if both are
+/// the same file already.
 fn link_one(source: &Path, target: &Path) -> io::Result<bool> {
     let wanted = fs::metadata(source)?;
     match unless_absent(fs::metadata(target))? {

@@ -19,7 +19,7 @@ pub const STATE_FOLDER: &str = "_trefoil";
 const DONE: &str = "done";
 const MANIFEST: &str = "manifest";
 const SUCCESS: &str = "_SUCCESS";
-/// Manifest of a revision that keeps the files of the one before.
+/// Content of the manifest of a revision that keeps the files of the previous revision.
 const UNCHANGED: &[u8] = b"unchanged";
 
 /// Approximate maximum number of row groups per file. Without it, the footer of highly compressible data would fill the memory.
@@ -87,7 +87,7 @@ fn state_folder(tenant: &Tenant, signal: Signal) -> String {
     format!("{STATE_FOLDER}/{}/{tenant}", signal.name())
 }
 
-/// Returns the days whose export has begun.
+/// Returns the newest revision of each day whose export has begun.
 pub async fn revisions(bucket: &Bucket, tenant: &Tenant, signal: Signal) -> Result<BTreeMap<Day, Revision>> {
     let mut days = BTreeMap::<Day, Revision>::new();
     for object in bucket.list(&state_folder(tenant, signal)).await? {
@@ -97,6 +97,7 @@ pub async fn revisions(bucket: &Bucket, tenant: &Tenant, signal: Signal) -> Resu
         let Some((day, number)) = Day::parse(day).zip(number.parse().ok()) else { continue };
         let found = Revision { number, is_finished: is_done };
         let newest = days.entry(day).or_insert(found);
+        // A revision is finished only if `done` is its only object.
         if number > newest.number || number == newest.number && !is_done {
             *newest = found;
         }
@@ -107,14 +108,16 @@ pub async fn revisions(bucket: &Bucket, tenant: &Tenant, signal: Signal) -> Resu
 /// The objects of one tenant, signal and day, for one revision.
 pub struct DayFolder<'a> {
     bucket: &'a Bucket,
+    /// The folder with the files that readers see.
     public: String,
+    /// The folder with this revision's staged files, manifest and `done` marker.
     state: String,
     revision: u32,
     /// When the last late row that this revision includes was received.
     pub received_ns: Option<i64>,
 }
 
-/// Gives a reason why the day may lack data.
+/// A function that returns a reason why the day may lack data, if there is one.
 type Warning<'a> = &'a (dyn Fn() -> Option<String> + Sync);
 
 impl<'a> DayFolder<'a> {
@@ -138,7 +141,8 @@ impl<'a> DayFolder<'a> {
             .map(|manifest| manifest.rows))
     }
 
-    /// Decides that this revision changes no files. Returns false if an attempt has already won.
+    /// Records in the manifest that this revision changes no files. Returns false if an attempt has already
+    /// created the manifest.
     pub async fn keep_earlier_files(&self) -> Result<bool> {
         self.bucket.create(&format!("{}/{MANIFEST}", self.state), Bytes::from_static(UNCHANGED)).await
     }
@@ -153,7 +157,8 @@ impl<'a> DayFolder<'a> {
         let manifest_name = format!("{}/{MANIFEST}", self.state);
         if !self.is_published().await? && read(self.bucket, &manifest_name).await?.is_none() {
             let staged = self.stage(export, warning).await?;
-            // Another node may be publishing an attempt with more rows, so a manifest also decides to keep the earlier files.
+            // The decision to keep the earlier files also competes for the manifest, because another node may
+            // be publishing an attempt with more rows.
             let manifest =
                 if export.progress.rows() < rows_min { Bytes::from_static(UNCHANGED) } else { staged };
             self.bucket.create(&manifest_name, manifest).await?;
@@ -173,7 +178,8 @@ impl<'a> DayFolder<'a> {
         Ok(published)
     }
 
-    /// Ends the revision, which has taken the rows until `received_ns` into account.
+    /// Writes the `done` marker, and deletes the revision's other state objects. The marker holds
+    /// `received_ns`, the time up to which the revision includes late rows.
     async fn finish(&self, received_ns: Option<i64>) -> Result<()> {
         let done_name = format!("{}/{DONE}", self.state);
         self.bucket.create(&done_name, received_ns.unwrap_or(1).to_string().into()).await?;
@@ -195,6 +201,8 @@ impl<'a> DayFolder<'a> {
     async fn withdraw_earlier_files(&self) -> Result<()> {
         self.bucket.delete(&format!("{}/{SUCCESS}", self.public)).await?;
         for object in self.bucket.list(&self.public).await? {
+            // Files are named like `part-00000.parquet` in revision 0, and `part-00000.2.parquet` in
+            // revision 2.
             let part = object.name.rsplit_once("/part-").and_then(|(_, name)| name.strip_suffix(".parquet"));
             let revision =
                 part.and_then(|part| part.split_once('.').map_or(Some(0), |(_, number)| number.parse().ok()));
@@ -232,6 +240,7 @@ impl<'a> DayFolder<'a> {
             .map_err(|error| Error::bug("cannot encode a manifest").with_source(error))
     }
 
+    /// Copies the staged files of the manifest `bytes` to their final names, and then writes `_SUCCESS`.
     async fn publish(&self, bytes: Bytes) -> Result<Manifest> {
         let Self { bucket, public, state, revision, .. } = self;
         let damaged = |what: &str| {

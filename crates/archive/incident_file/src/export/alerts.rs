@@ -1,4 +1,8 @@
-//! Alerts that fired, from the samples of the metric `ALERTS` and from the lines of their history.
+//! Reconstructs the alerts that fired in an incident's time range.
+//!
+//! `FiringTimes` collects the samples of the metric `ALERTS` and the log lines of the alert history.
+//! `into_alerts` turns the samples of each series into firing periods, and adds the query from the rule, and
+//! the annotations from the history or the rule's active alert.
 
 use crate::{Alert, Manifest};
 use base::unit::{MINUTE_NS, MS_NS};
@@ -37,7 +41,8 @@ pub struct Rule {
 /// Records each alert's evaluation times, and whether it was firing at each.
 pub struct FiringTimes {
     alerts: BTreeMap<Labels, Vec<(i64, bool)>>,
-    /// Annotations in the history by series and time, with the whole line if it refers to evidence.
+    /// The annotations in the alert history, keyed by `ALERTS` series and time. Each comes with its whole log
+    /// line if that line refers to evidence.
     history: BTreeMap<(Labels, i64), (Texts, Option<String>)>,
     memory: Lease,
 }
@@ -47,7 +52,7 @@ impl FiringTimes {
         Self { alerts: BTreeMap::new(), history: BTreeMap::new(), memory }
     }
 
-    /// Takes note of samples, if they are about a firing alert.
+    /// Records the samples in `rows` if `labels` is the `ALERTS` series of a firing alert.
     pub fn add(&mut self, labels: &Labels, rows: &RowColumns) -> Result<()> {
         if labels.get("__name__") == Some("ALERTS") && labels.get("alertstate") == Some("firing") {
             self.memory.grow((rows.len() * 2 * size_of::<(i64, bool)>()) as u64)?;
@@ -100,7 +105,8 @@ impl FiringTimes {
             let (start_ms, end_ms) = (start_ns / MS_NS, end_ns.map(|end_ns| end_ns / MS_NS));
             let mut alert = Alert { start_ms, end_ms, ..described(&labels, rules, end_ns.is_none()) };
             let period = (labels.clone(), start_ns)..=(labels, end_ns.unwrap_or(range.end_ns));
-            // An alert that still fires has its evidence as it was sent.
+            // Use the first history line of this period, unless it only refers to evidence that the active
+            // alert's annotations already contain.
             if let Some((_, (annotations, line))) = self.history.range(period).next()
                 && (line.is_none() || !alert.annotations.contains_key("evidence"))
             {
@@ -119,8 +125,13 @@ impl FiringTimes {
     }
 }
 
-/// Returns the start and end of each period in which an alert fired.
+/// Returns the start and end of each period in which an alert fired. The end is `None` if the alert still
+/// fires at `end_ns`.
+///
+/// `times` is sorted, and has `false` for a stale marker. A period ends at a stale marker, or at its last
+/// sample if a gap longer than `PAUSE_NS` follows.
 fn periods(times: &[(i64, bool)], end_ns: i64) -> Vec<(i64, Option<i64>)> {
+    // `open` holds the first and the latest sample time of the current period.
     let (mut periods, mut open) = (Vec::new(), None);
     for &(ts_ns, fires) in times {
         open = match open {

@@ -39,7 +39,7 @@ impl<T: Send + 'static> Group<T> {
         self.0.spawn(watch(name, OnPanic::FailJob, Box::pin(future)))
     }
 
-    /// Waits until a task ends. `None` if there is none.
+    /// Waits until a task ends, and returns its result. Returns `None` if the group is empty.
     pub async fn join_next(&mut self) -> Option<Result<T, JoinError>> {
         self.0.join_next().await
     }

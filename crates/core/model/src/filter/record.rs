@@ -39,6 +39,7 @@ impl RecordFilter {
     /// [`base::ErrorKind::Invalid`] for a word that is too long for a regular expression.
     pub fn of_word(word: &str, negated: bool) -> Result<Self> {
         let (lower, upper) = (word.to_lowercase(), word.to_uppercase());
+        // A word without letters that have a case needs no regular expression.
         let needle = if lower == upper {
             Needle::text(word.as_bytes())
         } else {
@@ -89,6 +90,7 @@ pub fn is_searched(name: &[u8], value: &[u8]) -> bool {
     !(name.starts_with(b"__") || is_among(&UNSEARCHED_NAMES) || is_among(&ID_NAMES) && is_id(value))
 }
 
+/// Whether `text` looks like a span id or a trace id: 16 or 32 hexadecimal digits.
 fn is_id(text: &[u8]) -> bool {
     matches!(text.len(), 16 | 32) && text.iter().all(u8::is_ascii_hexdigit)
 }

@@ -29,6 +29,7 @@ pub fn bracket(text: &str) -> Result<(String, &str)> {
         rest = &rest[1..];
     }
     let mut items = String::new();
+    // A `]` in the first position is a literal, as in `[]a]`.
     let mut first = true;
     while first || !rest.starts_with(']') {
         first = false;
@@ -66,7 +67,8 @@ fn posix_class(text: &str) -> Result<Option<(&str, &str)>> {
     }
 }
 
-/// Parses one character or a range such as `a-z`. Returns the first and last code point.
+/// Parses one character or a range such as `a-z`. Returns the first and last code point, and the rest of
+/// `text`. `whole` is the class, for error messages.
 fn range<'t>(text: &'t str, whole: &str) -> Result<(u32, u32, &'t str)> {
     let (low, rest) = class_char(text, whole)?;
     let after_dash = rest.strip_prefix('-').filter(|after| !after.is_empty() && !after.starts_with(']'));
@@ -86,6 +88,8 @@ fn class_char<'t>(text: &'t str, whole: &str) -> Result<(u32, &'t str)> {
     }
 }
 
+/// Appends the range from `low` to `high`. An end that is a surrogate moves inwards to the nearest valid
+/// character, and a range of only surrogates is dropped.
 fn push_range(items: &mut String, low: u32, high: u32) {
     let low = if SURROGATES.contains(&low) { SURROGATES.end() + 1 } else { low };
     let high = if SURROGATES.contains(&high) { SURROGATES.start() - 1 } else { high };
@@ -144,7 +148,7 @@ fn unicode_class(text: &str, negated: bool) -> Result<(String, &str)> {
     Ok((if negated { format!("[^{class}]") } else { class }, rest))
 }
 
-/// The class of a Unicode category or script. Go has no other properties.
+/// Returns the class of a Unicode general category (`gc`) or script (`sc`). Go has no other properties.
 fn unicode_table(name: &str) -> Option<String> {
     if name.is_empty() || !name.bytes().all(|b| b.is_ascii_alphanumeric() || matches!(b, b'_' | b'-' | b' '))
     {
@@ -169,7 +173,7 @@ pub fn char_escape(text: &str) -> Result<(u32, &str)> {
     let error = |rest: &str| Err(SyntaxError::new(error_text::ESCAPE, &text[..text.len() - rest.len()]));
     let is_octal = |text: &str| text.starts_with(|c: char| ('0'..='7').contains(&c));
     let code = match c {
-        // In other languages this is a back reference, which Go does not have.
+        // A single digit, as in `\1`, is a back reference in other languages. Go has no back references.
         '1'..='7' if !is_octal(rest) => return error(rest),
         '0'..='7' => return Ok(octal(after)),
         'x' => return hex(rest).or_else(error),

@@ -5,7 +5,8 @@
 use crate::fields::{ByteSet, RegexpPiece};
 use regex_syntax::hir::{Class, Hir, HirKind, Look};
 
-/// The pieces of `hir`; `None` when it is not such a sequence. `group_names` are the names of its groups by number.
+/// Converts `hir` to a sequence of pieces, or returns `None` if it is not such a sequence. `group_names`
+/// holds the names of its capture groups, indexed by group number.
 pub fn pieces(hir: &Hir, group_names: &[Option<String>]) -> Option<Vec<RegexpPiece>> {
     let mut builder = SequenceBuilder { group_names, open_groups: Vec::new(), pieces: Vec::new() };
     builder.add(hir)?;
@@ -38,7 +39,8 @@ impl SequenceBuilder<'_> {
             }
             HirKind::Class(class) => {
                 let bytes = byte_set(class)?;
-                // Non-ASCII characters take several bytes, but this piece matches only one byte.
+                // Non-ASCII characters take several bytes, but this piece matches only one byte. A set has
+                // either all non-ASCII bytes or none, so testing one of them is enough.
                 let piece = (!bytes.contains(u8::MAX)).then_some(RegexpPiece::One(bytes));
                 self.pieces.push(piece?);
             }

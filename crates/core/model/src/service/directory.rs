@@ -1,5 +1,11 @@
 //! Groups the places in which a service name was seen into distinct services. The rules are in
 //! `docs/internals/design/diagnosis.md#the-identity-of-a-service`.
+//!
+//! A `Place` says where a service runs. It consists of parts, such as the namespace, and any part may be
+//! missing. `places_by_service` fills in the missing parts of each place from the places that do not
+//! contradict it. Places that become equal are one service. For example, if `api` was seen in the namespace
+//! `prod` and also without a namespace, there is one service. If it was also seen in `staging`, there are
+//! two, and the rows without a namespace form a separate group.
 
 use super::{Place, PlacePart};
 use std::collections::{BTreeMap, BTreeSet};
@@ -11,8 +17,8 @@ pub const PLACES_MAX: usize = 200;
 #[derive(Clone, Debug, Default)]
 pub struct ServiceDirectory {
     name: String,
-    /// Maps each observed place to the place of its service or group. That place has only the parts that the service's own rows
-    /// state, so that a guess never routes an alert.
+    /// Maps each observed place to the place of its service or group. The latter has only parts that occur in
+    /// the service's own rows, so that an alert is never routed by a guessed part.
     owners: BTreeMap<Place, Place>,
     services: BTreeSet<Place>,
     /// Unique names of the services and groups.
@@ -98,6 +104,8 @@ fn places_by_service(places: &BTreeSet<Place>) -> Vec<Vec<&Place>> {
     // A place whose parts are a subset of another place's parts is not evidence of a separate service.
     let fullest: Vec<&Place> =
         all.iter().filter(|place| !all.iter().any(|other| other.extends(place))).collect();
+    // Adds to `own` the parts of all fullest places that fit it. Returns `None` if those places contradict
+    // each other, which means that `own` fits several services.
     let complete = |own: &Place| {
         let mut fitting = fullest.iter().filter(|other| !other.contradicts(own));
         fitting.try_fold(own.clone(), |place, other| {

@@ -1,9 +1,12 @@
 //! The probability with which a span was sampled, as OpenTelemetry records it in the trace state: `ot=th:e666;rv:…`.
 //!
-//! A span is kept if its *randomness* is at least the *threshold*. Both have 56 bits. The randomness is the
-//! end of the trace id, unless the trace state gives an explicit value. A sampler that decides by a hash must
-//! record both values. Otherwise a later sampler that decides by the trace id would drop spans that the
-//! threshold claims are kept.
+//! A span is kept if its *randomness* is at least the *threshold*. Both have 56 bits, and the sampling
+//! probability is `1 - threshold / 2^56`. For example, `th:e666` is the threshold `0xe6660000000000`, which
+//! keeps about 10 % of the spans.
+//!
+//! The randomness is the end of the trace id, unless the trace state gives an explicit value. A sampler that
+//! decides by a hash must record both values. Otherwise a later sampler that decides by the trace id would
+//! drop spans that the threshold claims are kept.
 
 /// Hexadecimal digits of thresholds and random values.
 pub const DIGITS: usize = 14;
@@ -39,6 +42,8 @@ pub struct Draw {
 impl Draw {
     /// Describes a span that was kept because its hash `position`, in `0..1`, is below `probability`.
     pub fn new(probability: f64, position: f64) -> Self {
+        // `kept` is the number of random values that pass. The hash is mirrored, because a span is kept for a
+        // low hash but for a high randomness.
         let kept = ((probability * NEVER as f64) as u64).clamp(1, NEVER);
         Self {
             randomness: NEVER - 1 - ((position * NEVER as f64) as u64).min(kept - 1),
@@ -69,6 +74,8 @@ impl SamplingState {
         if self.randomness == Some(draw.randomness) {
             return Self { threshold: Some(earlier.max(draw.threshold)), ..self };
         }
+        // Maps the full range of values linearly onto the range that the earlier samplers kept,
+        // `earlier..NEVER`. This multiplies the two probabilities.
         let scaled = |value: u64| {
             let distance = u128::from(NEVER - value) * u128::from(NEVER - earlier) / u128::from(NEVER);
             Some(NEVER - (distance as u64).max(1))
@@ -128,6 +135,7 @@ fn entries(trace_state: &str) -> impl Iterator<Item = &str> {
     trace_state.split(',').map(str::trim).filter(|entry| !entry.is_empty())
 }
 
+/// Returns the `;`-separated fields of the `ot` entry.
 fn own_fields(trace_state: &str) -> impl Iterator<Item = &str> {
     entries(trace_state).filter_map(|entry| entry.strip_prefix("ot=")).flat_map(|entry| entry.split(';'))
 }

@@ -97,7 +97,12 @@ fn is_border(text: &[u8], at: usize) -> bool {
     text.get(at).is_none_or(|byte| is_space(*byte) || b",)]}>\"'".contains(byte))
 }
 
-/// End of the unquoted value that begins at `start`. A separator such as `,` ends it only if another field follows.
+/// Returns the end of the unquoted value that begins at `start`. `has_spaces` says whether the value may
+/// contain spaces.
+///
+/// A separator such as `,` ends the value only if another field follows: the value is `a,b` in
+/// `password=a,b`, but `a` in `password=a,user=b`. A closing bracket ends it only if the bracket was not
+/// opened within the value.
 pub fn bare(text: &[u8], start: usize, has_spaces: bool) -> usize {
     let (mut end, mut open) = (start, 0usize);
     while let Some(&byte) = text.get(end) {
@@ -152,7 +157,10 @@ pub fn parameters(text: &[u8], start: usize, joiners: &[u8]) -> usize {
     end.min(text.len())
 }
 
-/// The credentials in the value of `Authorization` at `start`. In a header, an unknown scheme may have parameters.
+/// Returns the range of the credentials in the `Authorization` value at `start`.
+///
+/// A known scheme is left out, so `Bearer abc` gives `abc`. An unknown first word is included, because it may
+/// be the key. Fields that follow an unknown word count as its parameters only if `is_header` is set.
 pub fn credentials(text: &[u8], start: usize, is_header: bool) -> Range<usize> {
     let word_end = skip(text, start, is_part);
     let next = skip(text, word_end, is_blank);

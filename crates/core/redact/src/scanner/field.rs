@@ -1,4 +1,10 @@
 //! Reads what follows a secret name: the separator, and the value in the syntax of its language.
+//!
+//! `Scanner::field` first tries an XML element. Otherwise it finds the start of the value with `separator`
+//! (`password=x`), `sibling_value` (`"name": "password", "value": "x"`) or `next_item` (`--password x`). It
+//! rules out lookalikes, such as paths and error messages. `Scanner::value` then chooses by the first byte
+//! how to read the value: as a quoted string, a list, an object, a value in brackets, a YAML block or a bare
+//! word.
 
 use super::Scanner;
 use super::extent::{self, LOOKAHEAD_BYTES, is_blank, is_quote, is_space, skip};
@@ -65,6 +71,8 @@ impl Scanner<'_> {
     }
 
     /// Records the content of `<password>…</password>` or `<entry key="password">…</entry>` as a secret.
+    /// Returns the position at which scanning continues, or `None` if the name is not part of such an
+    /// element.
     fn element(
         &mut self,
         name: &Range<usize>,
@@ -99,6 +107,9 @@ impl Scanner<'_> {
         })
     }
 
+    /// Records the value at `start`, and returns the position at which scanning continues. Returns `None` if
+    /// the text there is not a value. `is_json` says that the name is in double quotes and followed by a
+    /// colon.
     fn value(&mut self, field: &Field, start: usize, is_json: bool) -> Option<usize> {
         let (text, secrecy) = (self.text, field.secrecy);
         let inner = skip(text, start + 1, is_space);
@@ -125,6 +136,8 @@ impl Scanner<'_> {
         }
     }
 
+    /// Records the value whose opening quote is at `start`, and returns the position at which scanning
+    /// continues.
     fn quoted(&mut self, start: usize, secrecy: Secrecy) -> usize {
         let text = self.text;
         let mut end = extent::closing_quote(text, start);
@@ -165,6 +178,8 @@ impl Scanner<'_> {
                 _ => break,
             }
         }
+        // Scanning resumes inside the list, so its opening bracket is counted here. Any remaining items, such
+        // as objects, are then scanned as part of the secret.
         self.enter(field, start);
         self.open += 1;
         at
@@ -193,6 +208,8 @@ impl Scanner<'_> {
             return close;
         }
         let end = extent::bare(text, close + 1, false);
+        // If text directly follows the closing bracket, as in `{abc}def`, the brackets are part of the
+        // secret.
         match extent::trimmed(text, close + 1..end) {
             rest if rest.is_empty() => self.note_bare(start + 1..close, secrecy),
             rest => self.note(start..rest.end, secrecy),
@@ -200,6 +217,8 @@ impl Scanner<'_> {
         end
     }
 
+    /// Records the unquoted value at `start`, and returns the position at which scanning continues. The kind
+    /// of secret decides how far the value extends beyond its first word.
     fn bare(&mut self, field: &Field, start: usize, is_json: bool) -> usize {
         let text = self.text;
         let word_end = extent::bare(text, start, false);
@@ -357,7 +376,8 @@ fn sibling_value(text: &[u8], end: usize) -> Option<(Separator, usize)> {
     is_value.then(|| separator(text, skip(text, at + "value".len(), is_quote))).flatten()
 }
 
-/// The start of the item that follows an option, the name in a pair, or the name in a map that PHP has serialized.
+/// Returns the start of a value that follows its name as the next item: after an option (`--password x`), in
+/// a pair (`('password', 'x')`), or in a map that PHP has serialised (`"password";s:1:"x"`).
 fn next_item(text: &[u8], name: &Range<usize>, end: usize, is_quoted: bool) -> Option<(Separator, usize)> {
     if is_quoted && text[end..].starts_with(b";s:") {
         return Some((

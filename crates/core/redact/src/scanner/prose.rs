@@ -71,6 +71,8 @@ pub fn is_sentence(text: &[u8], name: &Range<usize>, start: usize, secrecy: Secr
             && !extent::is_scheme(&text[start..second - 1])
             && after_word(text, second).is_some_and(|third| continues_message(text, third));
     }
+    // Otherwise, a word must precede the name, and the text after the colon must continue after its first
+    // word.
     matches!(text[..name.start], [.., letter, b' '] if letter.is_ascii_alphabetic())
         && continues_message(text, second)
 }

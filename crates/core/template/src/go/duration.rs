@@ -53,7 +53,7 @@ fn parse(text: &str) -> Result<i64, DurationError<'_>> {
     }
 }
 
-/// Reads a number with its unit: `1.5s`.
+/// Parses one number with its unit, such as `1.5s`. Returns the nanoseconds and the rest of `text`.
 fn parse_component(text: &str) -> Result<(u64, &str), DurationError<'_>> {
     let digits = |text: &str| text.bytes().take_while(u8::is_ascii_digit).count();
     let whole_len = digits(text);
@@ -63,6 +63,7 @@ fn parse_component(text: &str) -> Result<(u64, &str), DurationError<'_>> {
         let next = whole.checked_mul(10).and_then(|v| v.checked_add(u64::from(digit - b'0')));
         whole = next.filter(|v| *v <= LIMIT).ok_or(DurationError::Invalid)?;
     }
+    // The fractional part is `fraction / scale`.
     let (mut fraction, mut scale, mut fraction_len) = (0u64, 1f64, 0);
     if let Some(tail) = rest.strip_prefix('.') {
         fraction_len = digits(tail);

@@ -71,6 +71,7 @@ fn parse_hex(text: &str) -> Option<f64> {
     } else {
         100_000
     });
+    // The digits read so far have the value `mantissa * 2^shift`.
     let (mut mantissa, mut shift, mut has_digits, mut after_point) = (0u64, 0i64, false, false);
     for c in mantissa_text.chars() {
         if c == '.' && !after_point {
@@ -146,8 +147,9 @@ fn general_form(value: f64, format: u8, precision: i32) -> String {
     let digits =
         if digits.contains('.') { digits.trim_end_matches('0').trim_end_matches('.') } else { digits };
     let digit_count = digits.bytes().filter(u8::is_ascii_digit).count() as i32;
+    // The smallest exponent that is printed in exponent form.
     let threshold = match precision {
-        // Exponent threshold of Go for the shortest text, before the correction for long numbers.
+        // For the shortest text, Go uses a precision of 6 in this decision.
         ..0 => 6,
         precision if precision > digit_count && digit_count > exponent => digit_count,
         precision => precision.max(1),
@@ -159,12 +161,12 @@ fn general_form(value: f64, format: u8, precision: i32) -> String {
     format!("{value:.decimals$}")
 }
 
-/// Larger number, as `math.Max` of Go: NaN if one of them is NaN.
+/// Returns the larger number, or NaN if either is NaN. It stands in for Go's `math.Max`.
 pub fn max(a: f64, b: f64) -> f64 {
     if a.is_nan() || b.is_nan() { f64::NAN } else { a.max(b) }
 }
 
-/// Smaller number, as `math.Min` of Go: NaN if one of them is NaN.
+/// Returns the smaller number, or NaN if either is NaN. It stands in for Go's `math.Min`.
 pub fn min(a: f64, b: f64) -> f64 {
     if a.is_nan() || b.is_nan() { f64::NAN } else { a.min(b) }
 }

@@ -1,4 +1,7 @@
-//! Parsing of times with the layouts of Go.
+//! Parses times with Go's layouts, such as `2006-01-02 15:04:05 MST`.
+//!
+//! `parse` splits the layout into parts, and `parse_part` consumes the text for each part and fills in a
+//! `ParsedTime`. `ParsedTime::into_zoned` then checks the date and resolves the offset or zone abbreviation.
 
 use super::{MONTHS, OffsetFormat, Part, WEEKDAYS, parts};
 use jiff::civil::{Date, DateTime, Time};
@@ -48,6 +51,8 @@ pub fn parse(layout: &str, text: &str, zone: &TimeZone) -> Option<ZonedDateTime>
     rest.is_empty().then(|| parsed.into_zoned(zone))?
 }
 
+/// Reads one `part` of the layout from the start of `text` into `parsed`, and returns the rest of `text`.
+/// `fraction_follows` says that the next part of the layout is a fraction of a second.
 fn parse_part<'t>(
     parsed: &mut ParsedTime,
     text: &'t str,
@@ -149,6 +154,7 @@ fn name<'t>(text: &'t str, names: &[&str], length: usize) -> Option<(i64, &'t st
     })
 }
 
+/// Parses a number of `min` to `max` digits, and returns it with the rest of `text`.
 fn digits(text: &str, min: usize, max: usize) -> Option<(i64, &str)> {
     let count = text.bytes().take(max).take_while(u8::is_ascii_digit).count();
     let (digits, rest) = text.split_at_checked(count)?;
@@ -161,7 +167,8 @@ fn nanoseconds(digits: &str) -> Option<i32> {
     format!("{digits:0<9}").parse().ok()
 }
 
-/// Parses a fraction of a second after a point or a comma, whichever of them the layout has.
+/// Parses a fraction of a second. It may follow a point or a comma, regardless of which of them the layout
+/// has. A fraction that is not optional has exactly `count` digits.
 fn parse_fraction<'t>(
     parsed: &mut ParsedTime,
     text: &'t str,
@@ -192,6 +199,7 @@ fn parse_offset<'t>(parsed: &mut ParsedTime, text: &'t str, format: OffsetFormat
     };
     let mut rest = &text[1..];
     let mut total = 0;
+    // Hours, minutes and seconds: whether the layout has the field, its unit in seconds, and its maximum.
     for (is_present, unit, max) in [(true, 3600, 24), (format.minutes, 60, 60), (format.seconds, 1, 60)] {
         if is_present {
             if format.colons && unit < 3600 {
@@ -263,6 +271,8 @@ fn at_offset(local: DateTime, offset: Offset, zone: &TimeZone) -> Option<ZonedDa
 
 /// Returns the time at which the clocks of `zone` show `local`. For a repeated or skipped hour it chooses the offset that Go does.
 fn in_zone(local: DateTime, zone: &TimeZone) -> Option<ZonedDateTime> {
+    // Reading `local` as UTC gives a first guess of the offset. The offset at the instant that this guess
+    // yields is final.
     let guess = zone.to_offset(Offset::UTC.to_timestamp(local).ok()?);
     let offset = zone.to_offset(guess.to_timestamp(local).ok()?);
     Some(offset.to_timestamp(local).ok()?.to_zoned_datetime(zone.clone()))

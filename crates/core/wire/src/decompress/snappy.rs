@@ -30,15 +30,17 @@ const WINDOW: usize = OFFSET_MAX + (32 << 10);
 /// Part of the output in which elements are decoded without bounds checks.
 type Window = [u8; WINDOW + COPY];
 
-/// Literals whose first byte has at least this in its upper six bits have their length in the following bytes.
+/// The upper six bits of a literal's tag byte hold its length minus 1. Values from this one on mean that the
+/// length is in the following one to four bytes instead.
 const LONG_LITERAL: u8 = 60;
 
 /// The properties of an element that follow from its tag byte.
 #[derive(Clone, Copy)]
 #[repr(align(8))]
 struct Element {
-    /// Length of the output. For elements that the fast path cannot decode (long literals, and copies with an offset of
-    /// four bytes) it exceeds any offset, so that the check of the offset fails.
+    /// Length of the output. Elements that the fast path cannot decode (long literals, and copies with an
+    /// offset of four bytes) get the length 255 and the offset 0, so that the check `offset < len` stops the
+    /// fast path.
     len: u8,
     /// For a copy, the upper bits of its offset. For a literal, a dummy value that passes the offset check.
     offset_high: u16,
@@ -46,6 +48,8 @@ struct Element {
     offset_mask: u16,
 }
 
+/// The `Element` for each tag byte. The lowest two bits of a tag give the kind: 0 is a literal, and 1, 2 and
+/// 3 are copies followed by one, two and four bytes of offset.
 const ELEMENTS: [Element; 256] = {
     let mut elements = [Element { len: u8::MAX, offset_high: 0, offset_mask: 0 }; 256];
     let mut first = 0;
@@ -85,6 +89,7 @@ pub fn snappy<'b>(
     if size as u64 > limit_bytes {
         return Err(over_limit(size as u64, limit_bytes));
     }
+    // The block starts with its decompressed size as a varint.
     let header_len = body.iter().position(|byte| *byte < 0x80).map_or(body.len(), |last| last + 1);
     // The last window begins up to OFFSET_MAX before the end of the output.
     let buffer_len = size.max(OFFSET_MAX) - OFFSET_MAX + size_of::<Window>();
@@ -131,6 +136,7 @@ impl Decoder<'_> {
         while let Some(ahead) = rest.first_chunk::<LOOKAHEAD>() {
             let element = ELEMENTS[usize::from(first)];
             let (len, is_literal) = (usize::from(element.len), element.offset_mask == 0);
+            // The three bytes after the tag byte.
             let word = u32::from_le_bytes([ahead[0], ahead[1], ahead[2], ahead[3]]) >> 8;
             let offset = usize::from(word as u16 & element.offset_mask | element.offset_high);
             // A copy that overlaps its own output (offset < len) repeats bytes and cannot be copied at once.

@@ -62,7 +62,11 @@ impl<'v> CustomBuckets<'v> {
 }
 
 impl BucketSeries {
-    /// The native histogram; `None` if there were no buckets.
+    /// Builds the native histogram, or returns `None` if there were no buckets.
+    ///
+    /// A native histogram has a count per bucket, and its `+Inf` bucket is implicit. For example, the
+    /// cumulative counts 2, 5 and 6 for the bounds 1, 10 and `+Inf` become the counts 2, 3 and 1 with the
+    /// `custom_values` 1 and 10.
     fn histogram(&self) -> Option<Histogram> {
         let mut buckets = self.buckets.clone();
         buckets.sort_by(|a, b| a.0.total_cmp(&b.0));
@@ -93,7 +97,8 @@ impl BucketSeries {
     }
 }
 
-/// Returns the name of the histogram that a series belongs to, and which part of it the series is. Removes the `le` label.
+/// Returns the name of the histogram that a series belongs to, and which part of it the series is. Removes
+/// `__name__` from `labels`, and also `le` for a bucket.
 fn part(labels: &mut Vec<LabelText<'_>>) -> Option<(String, Part)> {
     let at = labels.iter().position(|(name, _)| name == "__name__")?;
     let name = labels[at].1.clone();

@@ -10,10 +10,10 @@ use model::sample::METRIC_NAME;
 use std::borrow::Cow;
 use std::fmt::Write as _;
 
-/// Parses `text`. The labels are sorted by name. Empty values and the name of a metric are left out.
+/// Parses `text`. The labels are sorted by name. Labels with empty values and the metric name are left out.
 ///
 /// # Errors
-/// The text of Prometheus: line, column, the unexpected token and the expected ones.
+/// A syntax error, with Prometheus' message: line, column, the unexpected token and the expected ones.
 pub fn parse(text: &[u8]) -> Result<LabelPairs<'_>> {
     let mut lexer = Lexer { text, at: 0, in_braces: false };
     let mut pairs = LabelPairs::new();
@@ -317,6 +317,7 @@ fn unescape(rest: &[u8], out: &mut Vec<u8>) -> usize {
     let value = digits.iter().fold(0u32, |value, digit| {
         value.wrapping_mul(base).wrapping_add(char::from(*digit).to_digit(base).unwrap_or(0))
     });
+    // `\u` and `\U` denote a character, while `\x` and octal escapes denote one byte.
     if skip == 1 && rest.first() != Some(&b'x') {
         let c = char::from_u32(value).unwrap_or('\u{fffd}');
         out.extend_from_slice(c.encode_utf8(&mut [0; 4]).as_bytes());

@@ -83,6 +83,7 @@ fn read(message: &[u8], input: &[u8], out: &mut [u8]) -> Option<(SimpleSeries<'s
     let (mut rest, mut written) = (input, 0);
     let mut series = SimpleSeries::default();
     let mut last = Name::default();
+    // Each label must have the bytes `FIELD_1 length FIELD_1 name_len name FIELD_2 value_len value`.
     while let [FIELD_1, length @ ..SHORT_END, FIELD_1, name_len, label @ ..] = rest {
         let [length, name_len] = [*length, *name_len].map(usize::from);
         let [FIELD_2, value_len, value @ ..] = label.get(name_len..)? else { return None };
@@ -99,6 +100,7 @@ fn read(message: &[u8], input: &[u8], out: &mut [u8]) -> Option<(SimpleSeries<'s
         series.label_count += 1;
         series.name_len_max = series.name_len_max.max(name_len);
         series.value_len_max = series.value_len_max.max(value_len);
+        // Copy the name and the value, each with its length byte. That is already the encoding of `Labels`.
         written += copy(out.get_mut(written..)?, rest.get(3..)?, 1 + name_len)?;
         written += copy(out.get_mut(written..)?, label.get(name_len + 1..)?, 1 + value_len)?;
         last = name;
@@ -132,6 +134,8 @@ impl<'a> Name<'a> {
     #[inline]
     fn new(input: &'a [u8], length: usize) -> Option<Self> {
         let bytes = input.get(..length)?;
+        // Big-endian order makes the integers compare like the bytes. Bytes after the end of the name are
+        // zeroed.
         let start = match input.first_chunk() {
             Some(chunk) if length >= 8 => u64::from_be_bytes(*chunk),
             Some(chunk) => u64::from_be_bytes(*chunk) & !(u64::MAX >> (8 * length)),

@@ -1,4 +1,4 @@
-//! The times of lines that the nodes of a cluster must agree on.
+//! Lets the nodes of a cluster agree on the timestamps of identical log lines.
 //!
 //! A message has three little-endian numbers of eight bytes for each line: the hash of the row, its time, and the id of the line.
 //! The answer has the same form, with the times that the lines get.
@@ -27,7 +27,7 @@ pub trait SharedTimes: Send + Sync {
 #[derive(Clone, Copy, Debug)]
 pub struct Claim {
     pub place: Place,
-    /// The id of the line, which a retry has too.
+    /// The id of the line. It is the same in a retry.
     pub line: u64,
 }
 
@@ -47,7 +47,7 @@ fn decode(message: &[u8]) -> Result<Vec<Claim>> {
 }
 
 impl LineSpacer {
-    /// Gives the lines of `message` their times in the table of this node.
+    /// Grants a timestamp from this node's table to each claim in `message`, and returns the encoded answer.
     pub fn answer(&self, message: &[u8], now_ns: i64) -> Result<Vec<u8>> {
         let (mut claims, [_, coarse]) = (decode(message)?, &self.tables);
         let mut table = coarse.lock();
@@ -70,10 +70,14 @@ impl LineSpacer {
         Ok(self.with_granted_times(batch, claims, &granted))
     }
 
-    /// Rows are found by their places, because some may have left the batch since the rules ran.
+    /// Returns `batch` with the timestamps in `granted`, which has one answer for each of the `claims`. Rows
+    /// are matched by content hash and timestamp instead of position, because some may have left the batch
+    /// since the rules ran.
     fn with_granted_times(&self, batch: Batch, claims: &[Claim], granted: &[Claim]) -> Batch {
         let pairs = || claims.iter().zip(granted).map(|(claim, granted)| (claim.place, granted.place.1));
         let contested = pairs().filter(|(place, ts_ns)| place.1 != *ts_ns);
+        // For each place at which some claim has moved, the granted timestamps of all its claims, in the
+        // order of the rows.
         let mut times_ns: HashMap<Place, VecDeque<i64>> =
             contested.map(|(place, _)| (place, VecDeque::new())).collect();
         if times_ns.is_empty() {

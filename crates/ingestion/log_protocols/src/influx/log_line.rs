@@ -1,4 +1,4 @@
-//! A point as a log line.
+//! Converts an InfluxDB point to a log line.
 
 use crate::influx::Options;
 use crate::influx::point::{Point, Value};
@@ -55,6 +55,8 @@ fn label_name(key: &str) -> Option<String> {
     wire::label_name::normalize(key.as_bytes()).ok().map(Cow::into_owned)
 }
 
+/// Returns the stream labels: the tags that are configured as labels, plus `service_name`, `measurement` and
+/// `db`. Labels with empty values are left out.
 fn labels(point: &Point<'_>, options: &Options) -> LabelPairs<'static> {
     let is_label = |key: &str| {
         if options.stream_tags.is_empty() {
@@ -79,7 +81,8 @@ fn other_tags<'p>(point: &'p Point<'_>, labels: &LabelPairs<'_>) -> Vec<(&'p str
     point.tags.iter().filter(|tag| !labels.contains(tag)).map(|(key, value)| (&**key, &**value)).collect()
 }
 
-/// Returns `None` if a name is invalid or repeats, or if the tenant's limits on metadata would reject the line.
+/// Returns the remaining tags and all fields except the message as structured metadata. Returns `None` if a
+/// name is invalid or repeats, or if the tenant's limits on metadata would reject the line.
 fn metadata(
     point: &Point<'_>,
     message_at: usize,
@@ -104,6 +107,8 @@ fn metadata(
     Some(metadata)
 }
 
+/// Formats the remaining tags and all fields as a JSON object. A field with the same key as one of these tags
+/// gets the suffix `_field`.
 fn json(point: &Point<'_>, labels: &LabelPairs<'_>) -> String {
     let tags = other_tags(point, labels);
     let tag_keys: BTreeSet<&str> = tags.iter().map(|(key, _)| *key).collect();

@@ -10,7 +10,7 @@ const TAGS_MAX: usize = 256;
 const MEASUREMENT_BYTES_MAX: usize = 1024;
 const FIELDS_MAX: usize = 10_000;
 
-/// The reason why a line is no point.
+/// The reason why a line is not a valid point.
 pub type Problem = &'static str;
 
 pub struct Point<'a> {
@@ -60,6 +60,7 @@ pub fn first_line(text: &[u8]) -> &[u8] {
             [] | [b'\n', ..] => return &text[..at],
             [b'\\', next, ..] if *next != b'\n' => at += 1,
             [b' ', ..] => is_in_fields = !text.starts_with(b"#"),
+            // Skip to the closing quote. A quote that is never closed does not start a string.
             [b'=', b'"', string @ ..] if is_in_fields => {
                 at += find(string, |byte| byte == b'"').map_or(0, |end| end + 2);
             }

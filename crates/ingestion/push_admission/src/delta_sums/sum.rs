@@ -1,7 +1,12 @@
-//! The sum of one series: finds the deltas that its stored samples have, and adds the others.
+//! The cumulative sum of one delta series. It adds each delta once, even if a push is retried.
 //!
-//! Each delta has one sample. Usually that is at the end of the delta's interval, and exceeds the sample before it by the delta. Every
-//! other sample names its delta in its metadata (`docs/internals/format/batch.md`).
+//! Each delta produces one sample. Usually that sample is at the end of the delta's interval, and exceeds the
+//! previous sample by the delta: after the stored value 10 at 60 s, a delta of 3 for the next minute gives 13
+//! at 120 s. Such a sample identifies its delta by itself. In all other cases, the sample names its delta in
+//! its metadata (`docs/internals/format/batch.md`).
+//!
+//! `Sum::add_all` first replays the stored samples, and uses `delta_of` to recognise the deltas that they
+//! already include. It then adds the remaining deltas in order with `add`.
 
 use crate::delta::{Delta, DeltaId};
 use base::unit::{DAY_NS, MINUTE_NS, MS_NS};
@@ -52,6 +57,7 @@ pub struct Sum {
     pub may_lack_samples: bool,
     /// Time of the last stored sample that shows a second writer, after [`Sum::add_all`].
     pub conflict_ms: Option<i64>,
+    /// The deltas of the push that have no outcome yet.
     pending: BTreeMap<DeltaId, Delta>,
     outcomes: BTreeMap<DeltaId, Outcome>,
     /// The newest sample, and the newest sample with an earlier timestamp.
@@ -175,6 +181,7 @@ impl Sum {
         self.pending.range(first..=last).map(|(_, delta)| delta).find(gives_point).map(|delta| delta.id)
     }
 
+    /// Makes `point` the newest sample, and updates the estimate of the export interval.
     fn push(&mut self, point: Point) {
         match &self.last {
             // Keep the greater of two samples with the same timestamp, as queries do.
@@ -190,6 +197,10 @@ impl Sum {
         }
     }
 
+    /// Adds a delta that no stored sample includes. Returns its sample, preceded by a baseline sample at the
+    /// start of its interval if one is needed.
+    ///
+    /// If the sum cannot be continued, it restarts: the baseline is 0, and the sample is the delta itself.
     fn add(&mut self, delta: &Delta, buckets_max: usize) -> Outcome {
         let end_ms = delta.id.end_ms;
         if self.last.as_ref().is_some_and(|last| last.ts_ms.saturating_sub(end_ms) > LIFETIME_MS) {
@@ -201,7 +212,8 @@ impl Sum {
             Some((plus(&last.sample, &delta.sample, buckets_max)?, self.baseline_after_pause(last, delta)))
         });
         let (sample, baseline) = continued.unwrap_or_else(|| {
-            // A missing sample may lie at the start, and queries would prefer it to the 0.
+            // If stored samples may be missing, one may lie exactly at the start, and queries would prefer it
+            // to the 0. So the 0 is written 1 ms later.
             let zero_ms =
                 delta.start_ms.map(|start_ms| start_ms.saturating_add(self.may_lack_samples.into()));
             let zero =
@@ -210,6 +222,7 @@ impl Sum {
         });
         baseline.iter().for_each(|baseline| self.push(baseline.clone()));
         let mut point = Point::new(end_ms.max(free_ms), sample, Labels::default());
+        // The mark is needed unless `delta_of` can recognise the delta from the two samples alone.
         let is_evident = self.last.as_ref().is_some_and(|last| {
             last.precedes(delta)
                 && plus(&last.sample, &delta.sample, buckets_max)

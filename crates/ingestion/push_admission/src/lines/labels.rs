@@ -21,7 +21,9 @@ pub struct StreamLabels<'p> {
 }
 
 impl<'p> StreamLabels<'p> {
-    /// Adds `service_name` to `pushed` where it is missing, with the value of the first label in `service_labels`.
+    /// Creates the labels from `pushed`. A missing `service_name` gets the value of the first of
+    /// `service_labels` that the stream has, or else `UNKNOWN_SERVICE`. It is not added to internal streams,
+    /// or if `service_labels` is empty.
     pub fn new(pushed: &'p LabelPairs<'_>, service_labels: &'p [String]) -> Self {
         let borrowed = pushed.iter().map(|(name, value)| (Cow::Borrowed(&**name), Cow::Borrowed(&**value)));
         let mut labels = Self { pairs: borrowed.collect(), is_internal: false };
@@ -54,7 +56,7 @@ impl<'p> StreamLabels<'p> {
         level
     }
 
-    /// The labels as `{a="b", c="d"}`, with duplicate names.
+    /// Formats the labels as `{a="b", c="d"}`, including any duplicate names.
     pub fn text(&self) -> String {
         let mut text = String::from("{");
         for (at, (name, value)) in self.pairs.iter().enumerate() {

@@ -19,7 +19,7 @@ pub fn is_free_record(name: &[u8], value: &[u8]) -> bool {
     name == renaming::RECORD.as_bytes() && value.len() <= FREE_RECORD_BYTES_MAX
 }
 
-/// The pairs without the record of renamings, which decoders add last.
+/// Returns the pairs that the client sent, without the renaming record that decoders append.
 pub fn sent_pairs<'p, 'a>(pairs: &'p [MetadataPair<'a>]) -> &'p [MetadataPair<'a>] {
     match pairs {
         [sent @ .., (name, value)] if is_free_record(name, value) => sent,
@@ -38,7 +38,8 @@ pub fn counted_pairs<'p, 'a>(pairs: &'p [MetadataPair<'a>]) -> impl Iterator<Ite
     sent_pairs(pairs).iter().filter(|(name, _)| name.as_ref() != DETECTED_LEVEL.as_bytes())
 }
 
-/// `pairs` with values of at most `bytes_max`. The record of renamings stays whole, because masks need it.
+/// Returns `pairs` with each value shortened to at most `bytes_max`. The renaming record stays whole, because
+/// masking needs it.
 pub fn shortened_pairs<'p>(pairs: &'p [MetadataPair<'_>], bytes_max: usize) -> Vec<MetadataPair<'p>> {
     let shorten = |(name, value): &'p MetadataPair<'_>| -> MetadataPair<'p> {
         let bytes_max = if is_free_record(name, value) { usize::MAX } else { bytes_max };
@@ -47,8 +48,9 @@ pub fn shortened_pairs<'p>(pairs: &'p [MetadataPair<'_>], bytes_max: usize) -> V
     pairs.iter().map(shorten).collect()
 }
 
-/// Metadata of one line, or shared by several lines: valid label names, ascending, each once. Of several values of a
-/// name the last counts. A buffer that is reused from line to line.
+/// The metadata of one line, or the metadata that several lines share. Its names are valid label names,
+/// sorted and unique. If a name was given several times, the last value counts. The buffers are reused from
+/// line to line.
 #[derive(Debug, Default)]
 pub struct MetadataSet {
     bytes: Vec<u8>,
@@ -186,6 +188,8 @@ pub fn write_canonical<'s>(
         return None;
     }
     let mut ambiguous = [own, shared].into_iter().find_map(|set| set.bytes.get(set.ambiguous.clone()?));
+    // `pending` is the level until it has been written at its sorted position. It replaces any pushed pair of
+    // that name.
     let mut pending = level;
     for (name, value) in union(own, shared, &mut ambiguous) {
         if level_name <= name

@@ -1,4 +1,9 @@
 //! Checks the streams and lines of one push and adds those that pass to its batch.
+//!
+//! `StreamAdmission::stream` checks a stream's labels, and whether its tenant or ingestion policy is blocked.
+//! A failure rejects the whole stream. `lines` then checks each line's time and size, and `add_line`
+//! truncates the text, detects the level and encodes the metadata. `finish` returns the batch with the counts
+//! of received and rejected lines.
 
 use crate::lines::labels::{StreamLabels, check_enforced};
 use crate::lines::level::LevelDetector;
@@ -38,9 +43,11 @@ pub struct StreamAdmission<'a> {
     /// Lines of the current ingestion policy that are not in `received_by_policy` yet.
     received: PushTotals,
     received_by_policy: BTreeMap<String, PushTotals>,
+    /// Bytes of text and metadata in the admitted lines.
     bytes: u64,
     truncated: LineTotals,
     truncated_metadata: LineTotals,
+    /// The number of lines in which a metadata name had conflicting values, and the first such name.
     ambiguous_metadata: Option<(u64, String)>,
     /// Whether long lines are shortened even without `max_line_size_truncate`.
     pub shortens_lines: bool,
@@ -245,6 +252,7 @@ impl<'a> StreamAdmission<'a> {
             self.received.lines += 1;
             self.received.line_bytes += size.text;
             self.received.metadata_bytes += size.metadata;
+            // Metadata that can be truncated to fit is checked as if its size were 0.
             let value_bytes_max = self.value_bytes_max(&entry, size.metadata);
             let checked_size = LineSize { metadata: value_bytes_max.map_or(size.metadata, |_| 0), ..size };
             if let Err((reason, text)) = self.check_line(&entry, checked_size, labels) {
@@ -260,6 +268,7 @@ impl<'a> StreamAdmission<'a> {
                 .map_or(entry.ts_ns, |timestamps| timestamps.next(entry.ts_ns, entry.line));
             if let Some(bytes_max) = value_bytes_max {
                 self.add_shortened(PushEntry { ts_ns, ..entry }, size, bytes_max, label_level, batch);
+                // Restore the shared metadata, which `add_shortened` has replaced.
                 self.shared.fill(shared);
                 continue;
             }

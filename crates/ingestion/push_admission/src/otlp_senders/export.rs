@@ -1,4 +1,7 @@
 //! A compact summary of one export of a resource, made of hashes.
+//!
+//! Comparing it with the resource's previous export shows which counters are new (`contents`), and whether
+//! two senders write to the same series (`probes`).
 
 use model::Tenant;
 use std::hash::BuildHasher as _;
@@ -22,7 +25,8 @@ pub(super) struct Export {
     pub received_ns: i64,
     /// Sorted hashes of all metrics, and of all counters with their start times.
     pub contents: Vec<u64>,
-    /// The first series of each metric with its start time, or 0 if it is no counter; sorted.
+    /// For each metric, the hash of its first series and that series' start time. The start time is 0 if the
+    /// metric is not a counter. The list is sorted.
     probes: Vec<(u64, u64)>,
 }
 
@@ -37,14 +41,19 @@ impl Export {
         self.contents.binary_search(&hash).is_ok()
     }
 
-    /// Finds a series that another sender has written since the `previous` export of this resource. The other sender either has different
-    /// attributes, or has the same attributes and a later start time. A sender that merely replaces another does not match.
+    /// Finds a series that another sender has written since the `previous` export of this resource.
+    /// `last_writer` is the latest export with the same labels.
+    ///
+    /// The other sender either has different attributes, or has the same attributes and a later start time. A
+    /// sender that merely replaces another does not match.
     pub(super) fn shared_series(&self, previous: &Self, last_writer: &Self) -> Option<u64> {
         let is_other = last_writer.resource != self.resource && last_writer.time_ms >= previous.time_ms;
         let rival = if is_other { last_writer } else { previous };
         let is_shared = |(series, start_ns): &&(u64, u64)| {
             let at = rival.probes.partition_point(|probe| probe.0 < *series);
             let same = rival.probes.get(at).filter(|probe| probe.0 == *series);
+            // With equal attributes, a start time that goes back reveals a second sender. A restart only
+            // moves it forward.
             same.is_some_and(|probe| is_other || (1..probe.1).contains(start_ns))
         };
         if rival.probes == self.probes && !is_other {
@@ -54,8 +63,9 @@ impl Export {
     }
 }
 
-/// Whether the points of `metric` count from 0 at their start time. The Collector's receivers and the instrumentation of hosts give
-/// their own start time to counters that another program or the kernel has kept for much longer.
+/// Whether the points of `metric` count from 0 at their start time. That is not so for the Collector's
+/// receivers and for host instrumentation: they report their own start time for counters that another program
+/// or the kernel has kept for much longer.
 pub(super) fn counts_from_start(scope: &ScopeMetrics<'_>, metric: &Metric<'_>) -> bool {
     const RECEIVERS: [&[u8]; 2] =
         [b"github.com/open-telemetry/opentelemetry-collector-contrib/receiver/", b"otelcol/"];
@@ -84,7 +94,8 @@ fn temporality(data: &MetricData<'_>) -> Option<i32> {
 pub(super) struct Hasher(foldhash::quality::RandomState);
 
 impl Hasher {
-    /// Returns `None` for a resource that has only deltas, which any number of senders can add to one series.
+    /// Summarises one export of `resource`. Returns `None` if it has only deltas, which any number of senders
+    /// can add to one series.
     pub(super) fn export(
         &self,
         tenant: &Tenant,
@@ -147,7 +158,8 @@ impl Hasher {
         self.0.hash_one((&scope.scope.name, &metric.name))
     }
 
-    /// The hash includes the start time, so a restarted counter counts as a new counter.
+    /// Hashes a counter's series together with its start time, so that a restarted counter counts as a new
+    /// counter.
     pub(super) fn counter(&self, metric: u64, header: &PointHeader<'_>) -> u64 {
         self.0.hash_one((self.series(metric, header), header.start_ns))
     }

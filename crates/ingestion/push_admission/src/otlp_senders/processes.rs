@@ -1,7 +1,12 @@
 //! Tells the processes of Go's SDK apart by the start times of their instruments (`docs/internals/design/ingest.md`).
 //!
-//! A process is named after the earliest start time of its first export. A later export can have an earlier one, so the stored series
-//! decide which start time is the name. This module only caches that decision.
+//! The *name* of a process is its `process.creation.time`, which is the earliest start time in its first
+//! export. A later export can have an earlier start time, so the stored series decide which one is the name.
+//! This module caches that decision.
+//!
+//! `Processes::name` looks up each start time of an export in the cache. If one is missing or outdated, or if
+//! they disagree, it returns the candidate names. The caller queries the store for them, and
+//! `Processes::settle` picks one.
 
 use super::export::Hasher;
 use base::unit::MINUTE_NS;
@@ -15,6 +20,7 @@ use wire::otlp::metrics::translate::TranslationOptions;
 /// How long a cached name is used before the store is queried again. This lets nodes that named a process concurrently converge.
 const TRUSTED_NS: i64 = 10 * MINUTE_NS;
 
+/// How long a name stays in the cache after it was last checked.
 const MEMORY_NS: i64 = 30 * MINUTE_NS;
 
 /// Maximum number of cached start times across all processes (about 20 MB). The cache is cleared when it is full.
@@ -48,7 +54,7 @@ pub struct UnsettledProcess {
     resource: u64,
     /// Sorted, and not empty.
     starts_ns: Vec<i64>,
-    /// Each possible creation time with the label `instance` that it gives.
+    /// Each possible creation time, with the `instance` label that the series would get from it.
     pub candidates: Vec<(i64, String)>,
     /// Time of the export, by the sender's clock.
     pub time_ns: i64,
@@ -100,14 +106,16 @@ impl Processes {
         let mut cache = self.cache.lock();
         cache.make_room(now_ns);
         for UnsettledProcess { resource, starts_ns, candidates, .. } in processes {
-            // Every node can find a stored name among the export's own start times, so such a name comes first.
+            // Among the names with stored samples, prefer one of the export's own start times, because every
+            // node can find those. Then prefer the most samples, and then the earliest time.
             let stored = candidates
                 .iter()
                 .map(|(at_ns, instance)| (*at_ns, stored_rows(instance)))
                 .filter(|(_, rows)| *rows > 0);
             let best = stored
                 .max_by_key(|(at_ns, rows)| (starts_ns.binary_search(at_ns).is_ok(), *rows, Reverse(*at_ns)));
-            // An earlier export of the same request is not stored yet.
+            // Without stored samples, use the cached name, because an earlier export in the same request is
+            // not stored yet.
             let cached = || cache.names_of(*resource, starts_ns).first().map(|name| name.creation_ns);
             let chosen = best.map(|(at_ns, _)| at_ns).or_else(cached).or(starts_ns.first().copied());
             let Some(creation_ns) = chosen else { continue };

@@ -1,4 +1,9 @@
-//! Builds the zero-valued points that precede new counters. The zeros are OTLP points, so they get the same labels as their counters.
+//! Builds the zero-valued points that precede new counters, so that a first value of 5 counts as an increase
+//! of 5. The zeros are OTLP points, so they get the same labels as their counters.
+//!
+//! If the counter had already started at the previous export but was missing from it, the zero goes at the
+//! time of that export (`Zeros::inferred`). Otherwise it goes at the counter's start time, if that is recent
+//! (`Zeros::stated`).
 
 use super::MEMORY_MS;
 use super::export::{Export, Hasher, counts_from_start};
@@ -35,12 +40,15 @@ impl<'a> Zeros<'a> {
         if previous.is_some_and(|previous| previous.contents == export.contents) {
             return;
         }
-        // An export that lacks something of the previous one was split, or its counters were renamed. The first one may be a part, too.
+        // `whole` is the previous export if it can prove that a counter was absent. It cannot if the current
+        // export lacks some of its contents, because then an export was split or counters were renamed. Nor
+        // can a resource's first export, which may be partial too.
         let whole = previous.filter(|previous| {
             previous.known_since_ms + COLLECTION_MS <= previous.time_ms
                 && previous.time_ms < export.time_ms
                 && previous.contents.iter().all(|hash| export.has(*hash))
         });
+        // The time of the previous export, if it lies between the counter's start and this point.
         let absent_ms = |header: &PointHeader<'_>| {
             whole
                 .map(|whole| whole.time_ms)
@@ -70,7 +78,8 @@ impl<'a> Zeros<'a> {
     }
 }
 
-/// The time of the zero for a point of the metric with this hash, if it gets one.
+/// A function that gets a metric's hash and a point, and returns the time of the point's zero in Unix
+/// milliseconds, if it needs one.
 type ZeroTime<'f> = &'f mut dyn FnMut(u64, &PointHeader<'_>) -> Option<i64>;
 
 /// Copies the counters for which `zero_ms` returns a time, setting their timestamp to that time and their value to zero.
@@ -108,7 +117,8 @@ fn zeroed<'a>(
     (!scopes.is_empty()).then(|| ResourceMetrics { attributes: resource.attributes.clone(), scopes })
 }
 
-/// A point that is still at 0 needs no zero.
+/// Returns a zero for each point of `data` for which `zero_header` returns a header. A point that is still at
+/// 0 needs no zero.
 fn zeroed_points<'a>(
     data: &MetricData<'a>,
     zero_header: &mut dyn FnMut(&PointHeader<'a>) -> Option<PointHeader<'a>>,

@@ -74,6 +74,8 @@ fn check_custom_buckets(histogram: &Histogram) -> Result<(), SampleRejection> {
     if !is_ascending || bounds.iter().any(|bound| bound.is_nan() || *bound == f64::INFINITY) {
         return Err((SampleRejectReason::HistogramSpans, "has custom bounds that do not ascend".to_owned()));
     }
+    // Each span's offset is relative to the end of the previous span, so their sum is the index after the
+    // last bucket. There is one more bucket than bounds, for `+Inf`.
     let ends =
         histogram.positive.spans.iter().map(|(offset, length)| i64::from(*offset) + i64::from(*length));
     let from_zero = histogram.positive.spans.first().is_none_or(|(offset, _)| *offset >= 0);

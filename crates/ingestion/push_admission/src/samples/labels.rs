@@ -105,7 +105,8 @@ impl<'l, 'a> SeriesLabels<'l, 'a> {
         Ok(())
     }
 
-    /// Checks that names and values are valid text, unless `is_text` says so, and that no name is duplicated.
+    /// Checks that no name is empty or duplicated, and that names and values are UTF-8. `is_text` says that
+    /// they are known to be UTF-8, which skips that check.
     ///
     /// # Errors
     /// Reason and text of the first failed check.

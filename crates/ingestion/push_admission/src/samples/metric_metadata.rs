@@ -1,5 +1,5 @@
-//! Metric metadata: type, help and unit of each metric, as last sent by its sources. Kept in memory within a budget, and by
-//! [`super::StoredMetricMetadata`] over restarts.
+//! Metric metadata: type, help and unit of each metric, as last sent by its sources. It is kept in memory
+//! within a budget, and [`super::StoredMetricMetadata`] preserves it across restarts.
 
 use hashbrown::HashMap;
 use model::Tenant;

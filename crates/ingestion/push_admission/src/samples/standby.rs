@@ -35,7 +35,7 @@ struct StandbyRequest {
 }
 
 impl StandbyRequests {
-    /// Keeps the `body` of a request of `replica`, which is not chosen.
+    /// Buffers the `body` of a request from `replica`, which is not elected.
     pub fn hold(&self, tenant: &Tenant, replica: &RequestReplica, received_ns: i64, body: Bytes) {
         let mut state = self.0.lock();
         if state.bytes + body.len() > BYTES_MAX || state.clusters.len() >= CLUSTERS_MAX {
@@ -58,8 +58,8 @@ impl StandbyRequests {
         }
     }
 
-    /// Takes the requests that `replica`, which is chosen now, has sent after `after_ns`. Requests from other
-    /// replicas are discarded.
+    /// Takes the requests that the newly elected `replica` has sent after `after_ns`. The other buffered
+    /// requests of its HA cluster are discarded.
     pub fn take(&self, tenant: &Tenant, replica: &RequestReplica, after_ns: i64) -> Vec<Bytes> {
         let mut state = self.0.lock();
         if state.clusters.is_empty() {

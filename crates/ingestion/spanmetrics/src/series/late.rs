@@ -35,14 +35,16 @@ const BYTES_MAX: usize = 128 << 20;
 /// Memory of the counts of one group at one time, without their values.
 const ENTRY_BYTES: usize = 64;
 
-/// Increases of the series of a group by the time of their sample, Unix nanoseconds.
+/// Maps the timestamp of a sample, in Unix nanoseconds, to the increase of each of the group's series at that
+/// time.
 type Increases = BTreeMap<i64, Vec<f64>>;
 
 /// The late counts of a group.
 #[derive(Debug, Default)]
 pub struct Timeline {
-    /// Time to which the present values of the group belong.
+    /// The sample time to which the group's current values belong.
     open_ns: Option<i64>,
+    /// The increases that have not been written yet.
     waiting: Increases,
     /// Sorted by the time of their last sample, newest first.
     lanes: Vec<Lane>,
@@ -93,7 +95,8 @@ fn bytes_max(settings: &Settings) -> usize {
 }
 
 impl LateCounts {
-    /// The table for a span that ended at `end_ns`; `None` if the span is too old, or too many counts wait.
+    /// Returns the table in which to count a span that ended at `end_ns`; `None` if the span is too old, or
+    /// too many counts are waiting.
     pub fn table_at(
         &mut self,
         settings: &Settings,
@@ -109,16 +112,19 @@ impl LateCounts {
         if !Arc::ptr_eq(&self.table.access, access) {
             self.table.access.clone_from(access);
         }
+        // Round the end time up to a multiple of the interval.
         self.table.sample_ns = Some(end_ns + end_ns.wrapping_neg().rem_euclid(settings.interval_ns));
         Some(&mut self.table)
     }
 
-    /// Whether so many counts wait that they cannot wait for the next collection.
+    /// Whether the waiting counts use at least half of their memory budget, so that they should be written
+    /// before the next collection.
     pub fn is_urgent(&self, settings: &Settings) -> bool {
         self.table.waiting_bytes >= bytes_max(settings) / 2
     }
 
-    /// Begins a new table, because the groups of other settings have other series.
+    /// Starts a new table after the settings have changed, because the groups then have other series. The old
+    /// table stays until its counts are written.
     pub fn retire(&mut self) {
         self.retired.extend(Some(take(&mut self.table)).filter(|table| table.len() > 0));
     }
@@ -138,6 +144,7 @@ impl LateCounts {
     ) {
         self.lane_number = (now_ns / MS_NS).max(self.lane_number + 1);
         let prefix = instance.map(|name| format!("{name}/")).unwrap_or_default();
+        // Each lane of a group after the first counts against the limit on series.
         let further_series =
             |group: &Group| group.timeline.lanes.len().saturating_sub(1) * group.series_count() as usize;
         self.retired.retain(|table| table.len() > 0);
@@ -234,6 +241,8 @@ impl Group {
             timeline.lanes.push(Lane { name, last_ns: None, values, used_ns: pass.now_ns });
             timeline.lane_made_ns = pass.now_ns;
         }
+        // Each lane takes the increases after its last sample. The lane with the newest samples goes first,
+        // so older increases are left for the other lanes.
         timeline.lanes.retain_mut(|lane| {
             let increases = timeline.waiting.split_off(&lane.last_ns.map_or(i64::MIN, |last_ns| last_ns + 1));
             if !increases.is_empty() {
@@ -271,6 +280,7 @@ impl Lane {
         // The times of the samples, each with its increases unless it is padding.
         let mut samples: Vec<(i64, &[f64])> = Vec::new();
         for (ts_ns, increase) in increases {
+            // Pad after the previous sample and before this one. Padding samples repeat the current value.
             let trailing = self.last_ns.into_iter().flat_map(after);
             let leading = after(ts_ns.saturating_sub(step_ns.saturating_mul(PADDING_SAMPLES + 1)));
             for padding_ns in trailing.chain(leading).filter(|padding_ns| padding_ns < ts_ns) {

@@ -68,8 +68,9 @@ pub fn query_memory_bytes(query: &str) -> Result<u64> {
     )))
 }
 
-/// Returns the string literals of a query and the text between them. Every quote is treated as the start of a string, so that a comment in
-/// any of the languages cannot hide a string.
+/// Returns the string literals of a query and the text between them. Every quote that does not follow a
+/// backslash is treated as the start of a string, even a closing quote, so that a quote in a comment cannot
+/// hide a string.
 fn strings(query: &str) -> impl Iterator<Item = String> {
     let starts = query.match_indices(['"', '\'', '`']).filter(|(at, _)| !query[..*at].ends_with('\\'));
     starts.map(|(at, quote)| {

@@ -1,4 +1,9 @@
-//! Requests to delete rows, kept in the bucket.
+//! Requests to delete rows, kept in the bucket as one document per tenant.
+//!
+//! `add` stores a request, and queries then leave out its rows (`hidden`). The stores keep these rows apart
+//! from rows that arrive later (`separate`), which the request must not delete. `due` lists the requests that
+//! are old enough to be carried out, and `finish` records that their rows are removed from all blocks. A
+//! finished request stays listed for 30 days.
 
 mod derived;
 mod expiry;
@@ -67,8 +72,8 @@ pub struct DeleteRequest {
     pub has_kept_separation: bool,
     /// Time at which the rows were removed from all blocks.
     pub finished_ns: Option<i64>,
-    /// Number of rows that were removed, with the lines that were rewritten if the query names the server's own streams. It is first
-    /// stored when the deletion begins.
+    /// Number of rows that were removed. If the query names the server's own streams, it includes the lines
+    /// that were rewritten. It is first stored when the deletion begins.
     pub deleted_rows: u64,
 }
 
@@ -152,7 +157,7 @@ pub struct DeleteRequests {
     /// Cutoff times for which the stores have not yet separated earlier rows from later rows. They are not persisted, because the rows that
     /// a store holds after a restart may be later rows.
     waiting: Mutex<BTreeSet<(Tenant, Signal, i64)>>,
-    /// Requests, by tenant, id and arrival time, whose streams this node no longer counts as active.
+    /// Requests, by tenant, id and cutoff time, whose streams this node no longer counts as active.
     ended: Mutex<BTreeSet<(Tenant, String, i64)>>,
     /// Tenants for which this node has removed expired requests that the previous version of their document still has.
     with_expired_history: Mutex<BTreeSet<Tenant>>,
@@ -341,7 +346,7 @@ impl DeleteRequests {
             let now_ns = self.clock.now_ns();
             let id = retries::new_id(now_ns);
             let new = new_requests(&id, queries, range, now_ns);
-            // The known requests are not held any longer, because expired ones must give back their memory to make room.
+            // Release the known requests before `ensure_room`, so that expired ones can free their memory.
             let is_retry = retries::earlier_attempt(&self.of_tenant(tenant)?.requests, &new).is_some();
             if !is_retry {
                 self.ensure_room(tenant, queries).await?;

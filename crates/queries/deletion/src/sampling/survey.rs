@@ -1,19 +1,25 @@
-//! Statistics of a window: how often each operation ran, and how long it took.
+//! Decides which traces of a time window survive sampling.
+//!
+//! `Survey::add` builds a histogram of durations for each operation (a service and a span name), and
+//! `Survey::finish` derives the threshold for slow spans from it. `Survey::is_special` then picks out the
+//! spans that failed, are slow or belong to a rare operation. `KeptTraces` remembers their traces, and
+//! samples all other traces by a hash of the trace id.
 
 use hashbrown::{HashMap, HashSet};
 use model::span::sampling::Draw;
 use model::span::{STATUS_ERROR, SpanHead, TraceId};
 
-/// Maximum number of operations that are counted separately. All others count as one.
+/// Maximum number of operations that are counted separately. Further operations share one entry, whose
+/// service and name are empty.
 const OPERATIONS_MAX: usize = 20_000;
 
 /// An operation with fewer spans in a window is rare.
 const RARE_SPANS: u64 = 100;
 
-/// This share of each operation's spans counts as slow.
+/// At most this share of each operation's spans counts as slow.
 const SLOW_SHARE: f64 = 0.01;
 
-/// Buckets of durations for each power of two.
+/// Number of histogram buckets for each doubling of the duration.
 const STEPS: f64 = 4.0;
 
 /// Buckets of durations, from a nanosecond to hours.
@@ -28,7 +34,7 @@ struct Operation {
     spans: u64,
     /// Number of spans by [`bucket_of`].
     durations: Box<[u32; BUCKETS]>,
-    /// First bucket of slow spans.
+    /// Index of the first bucket whose spans are slow. `BUCKETS` means that no span is slow.
     slow_from: usize,
 }
 
@@ -38,7 +44,7 @@ pub struct Survey {
     operations: HashMap<(Box<str>, Box<str>), Operation>,
 }
 
-/// Ids of the traces that are kept for a specific reason, such as an error, and not at random.
+/// Hashed ids of the traces that are kept for a specific reason, such as an error, and not at random.
 #[derive(Debug, Default)]
 pub struct KeptTraces(HashSet<u64>);
 
@@ -60,7 +66,8 @@ impl Survey {
         operation.durations[bucket_of(span.duration_ns)] += 1;
     }
 
-    /// Finds the durations from which spans are slow. Called once, after all spans were counted.
+    /// Sets each operation's `slow_from`, so that the buckets from there on hold at most `SLOW_SHARE` of its
+    /// spans. Call it once, after all spans have been counted.
     pub fn finish(&mut self) {
         for operation in self.operations.values_mut() {
             let slow_max = (operation.spans as f64 * SLOW_SHARE) as u64;

@@ -14,7 +14,8 @@ use std::sync::Arc;
 /// If there are at least this many rows per distinct value, all values are masked without checking which of them the rows use.
 const ROWS_PER_VALUE: usize = 8;
 
-/// Parts of spans in columns that a query reads. A store may return more, which is dropped instead of masked.
+/// The parts of columnar spans that a query reads. If a store returns other parts, they are dropped instead
+/// of masked.
 pub struct SpanNeeds {
     pub fields: SpanFields,
     /// Names of attributes, without their types; `None` for all.
@@ -59,6 +60,8 @@ impl<'a> SpanEditor<'a> {
         }
     }
 
+    /// Masks the value of the attribute at the dotted `path`, including nested arrays and maps. A value that
+    /// is hidden as a whole becomes a string, whatever its type was.
     fn value(&mut self, path: &str, value: &mut Value) {
         let is_hidden_number = match value {
             Value::String(text) if text.is_empty() => return,
@@ -130,8 +133,8 @@ impl<'a> SpanEditor<'a> {
         self.details(details);
     }
 
-    /// Returns the column with each distinct value used by `rows` masked once, or `None` if no value changes. Other rows may lose their
-    /// values.
+    /// Masks a dictionary-encoded column, so that each distinct value is masked only once. Returns `None` if
+    /// no value needs a mask. Values that `rows` do not use may be replaced by the default value.
     fn dictionary<T: Clone + Default>(
         &mut self,
         column: &Dictionary<T>,
@@ -161,6 +164,7 @@ impl<'a> SpanEditor<'a> {
     }
 }
 
+/// Masks the encoded body of a span. Returns `None` if it has nothing to hide.
 pub(super) fn mask_body(rules: &Rules, body: &[u8]) -> Result<Option<Vec<u8>>> {
     // Times in a body count from the start of the span, so any start gives the same bytes.
     let mut span = Span::decode_body(0, body).ok_or_else(|| Error::corrupt("a span cannot be read"))?;
@@ -205,6 +209,7 @@ pub(super) fn attribute_change(
     }
 }
 
+/// Returns the name of the label that stores the attribute `name` when its value has the type `text_type`.
 pub(super) fn label_of(name: &str, text_type: TextType) -> String {
     let value = match text_type {
         TextType::String => Value::String(String::new()),
@@ -248,7 +253,7 @@ impl Masker {
         let form_bytes = masked_forms.as_ref().map_or(0, |forms| size_of_val(forms.values.as_slice()));
         let detail_bytes =
             masked_details.as_ref().map_or(0, |details| size_of_val(details.values.as_slice()));
-        // Texts, events and links take about as much again.
+        // The factor of 2 allows for texts, events and links, which take about as much memory as the structs.
         lease.grow(2 * (form_bytes + detail_bytes) as u64)?;
         let attributes = match needs.attributes.as_deref() {
             _ if needs.fields.attribute_names => self.attribute_names(attributes, rows),

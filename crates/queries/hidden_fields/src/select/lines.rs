@@ -1,4 +1,5 @@
-//! Shortcuts for log lines. Most runs have nothing to hide, which one search over all their lines proves.
+//! Fast paths for log lines. Most runs have nothing to hide, and a single search over all their lines can
+//! prove that.
 
 use super::plan::ReadPlan;
 use crate::rule::{Rules, may_have_field};
@@ -20,7 +21,8 @@ const CARD_NUMBER_MIN: f64 = 1e12;
 #[derive(Clone, Copy, Default, PartialEq, Eq)]
 pub struct CleanParts {
     pub bodies: bool,
-    /// Whether the metadata has nothing to hide and names no hidden field as the source of its line.
+    /// Whether the metadata has nothing to hide, and does not record that a log line was taken from a hidden
+    /// field.
     pub metadata: bool,
 }
 
@@ -79,12 +81,14 @@ impl ReadPlan {
     }
 }
 
-/// The parts of `row` that are copied.
+/// Returns the parts of `row` that must be copied. The body is omitted if lines are read only to filter them.
 pub fn needed(row: RowRef<'_>, only_filters: bool) -> RowRef<'_> {
     if only_filters { RowRef { body: &[], ..row } } else { row }
 }
 
-/// Whether no body needs a mask. Only patterns and card numbers depend on the digits of a field that is a whole number.
+/// Whether none of `bodies`, which are stored as a template and a number, needs a mask. Only patterns and
+/// card numbers depend on the digits. If both are ruled out, it is enough to check each template with one
+/// arbitrary number.
 fn are_clean_numbers(rules: &Rules, bodies: &NumberBodies) -> bool {
     // The path of a hidden field may start at the field that became the log line, and only the metadata records that field.
     let is_clean = |line: &[u8]| !may_have_field(rules, line) && text::mask(rules, line).is_none();

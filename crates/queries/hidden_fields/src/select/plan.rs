@@ -1,4 +1,10 @@
-//! Decides which parts of a selection the store may evaluate on data that are not masked.
+//! Decides which parts of a selection the store may evaluate on unmasked data.
+//!
+//! The reader's filters must behave as if they saw only masked values. `ReadPlan::new` pushes a predicate
+//! down to the store if `stored_predicate` finds an equivalent for stored rows. Every other predicate is
+//! tested after masking, and `prefilter` may derive a weaker filter from it, with which the store can still
+//! skip lines. The projection and the reduction are then widened to include the data that masking and those
+//! later tests need.
 
 use super::matchers::{StreamMatchers, is_exact};
 use super::tested_fields::stored_tests;
@@ -15,7 +21,8 @@ pub struct ReadPlan {
     pub matchers: StreamMatchers,
     /// The reader's selection.
     pub wanted: Selection,
-    /// The selection for the store. Its statistics are not the reader's.
+    /// The selection that is sent to the store. It has separate statistics, which the reader does not see
+    /// directly.
     pub stored: Selection,
     /// Filters that the store uses to skip lines. A line that passes only because of a hidden value must not count in the statistics.
     pub prefilters: Vec<Predicate>,
@@ -78,7 +85,8 @@ impl ReadPlan {
     }
 }
 
-/// A predicate that passes exactly the stored rows whose masked forms pass `predicate`.
+/// Returns a predicate that accepts exactly the stored rows whose masked forms pass `predicate`. Returns
+/// `None` if `predicate` has to be tested after masking.
 fn stored_predicate(masker: &Masker, predicate: &Predicate) -> Option<Predicate> {
     match predicate {
         Predicate::Times(_) => Some(predicate.clone()),
@@ -88,7 +96,8 @@ fn stored_predicate(masker: &Masker, predicate: &Predicate) -> Option<Predicate>
         Predicate::Line(_) | Predicate::Record(_) => None,
         Predicate::Metadata(matcher) if is_exact(masker, LabelScope::Row, matcher) => Some(predicate.clone()),
         Predicate::Metadata(matcher) => {
-            // A span that lacks the label may get it from a masked number.
+            // A masked number becomes a string, so masking can add this string label to a span that lacked
+            // it. The store cannot decide a matcher that treats the mask and a missing label differently.
             if !masker.typed_labels(&matcher.name).is_empty()
                 && matcher.matches(MASK) != matcher.matches_empty()
             {
@@ -118,6 +127,8 @@ fn prefilter(masker: &Masker, predicate: &Predicate) -> Option<Predicate> {
     }
 }
 
+/// Reduces each needle of `filter` to a literal that the stored line must contain. Returns `None` if the
+/// filter is negated, or if any needle has no such literal or looks like a guess at a hidden value.
 fn text_prefilter(masker: &Masker, filter: &LineFilter) -> Option<LineFilter> {
     let LineFilter { negated, any } = filter;
     if *negated || !masker.signal.has_text_bodies() {
@@ -142,6 +153,9 @@ fn text_prefilter(masker: &Masker, filter: &LineFilter) -> Option<LineFilter> {
     Some(LineFilter { negated: false, any: literals.into_iter().map(needle).collect::<Option<_>>()? })
 }
 
+/// Adapts the reduction `wanted` for the store, so that it keeps the labels that masking and the later tests
+/// need. `is_filtered` means that predicates are tested after masking, in which case lines cannot be reduced
+/// to fields.
 fn stored_reduction(
     masker: &Masker,
     matchers: &StreamMatchers,
@@ -172,7 +186,8 @@ fn stored_reduction(
 
 /// Returns the projection for the store, with tests that never see a hidden value. Returns `None` if masking needs whole lines.
 fn stored_fields(masker: &Masker, wanted: &FieldProjection) -> Option<FieldProjection> {
-    // A masked key gives a label name that no stored key gives.
+    // A requested name that contains the mask, or `___` as in a label name, may come from a masked key. The
+    // store would not find it among the unmasked keys.
     let has_masked_key = wanted.names.iter().any(|name| name.contains("___") || name.contains(MASK));
     let is_safe = !has_masked_key && masker.rules.iter().all(|rule| rule.masks_fields_alone(&wanted.format));
     is_safe.then(|| FieldProjection {

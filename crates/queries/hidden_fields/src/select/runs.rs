@@ -1,4 +1,9 @@
-//! Masks and filters the runs of a selection on the pool, in their order.
+//! Masks and filters the runs of a selection on the compute pool, preserving their order.
+//!
+//! `groups` collects runs into jobs, and `mask_group` passes each run of a job to `ReadPlan::run`. That masks
+//! the stream's labels, applies the remaining matchers, and masks the rows with `complete_rows` or, if whole
+//! bodies were not read, `reduced_rows`. Row and byte statistics are counted from the masked rows, because
+//! the store's counts could reveal hidden values.
 
 use super::lines::{CleanParts, needed};
 use super::plan::ReadPlan;
@@ -25,7 +30,8 @@ const REDUCED_ROW_BYTES: usize = 64;
 
 /// Masks and filters the `runs` that the store returned for `plan`, so that they answer the reader's selection.
 pub fn masked(runs: RunStream, plan: ReadPlan, pool: Pool) -> RunStream {
-    // With a limit, each run may be the last one needed. Runs of spans are too short for a job each.
+    // With a limit, any run may be the last one needed, so runs are masked one at a time. Runs of spans are
+    // still grouped, because they are too short to be worth a job each.
     let (job_bytes, jobs_max) =
         if plan.wanted.limit_hint.is_some() { (0, 1) } else { (JOB_BYTES, pool.threads()) };
     let spans = SpanMasking::of(&plan).map(Arc::new);
@@ -33,6 +39,7 @@ pub fn masked(runs: RunStream, plan: ReadPlan, pool: Pool) -> RunStream {
     let drops_runs = !plan.predicates.is_empty() || !plan.matchers.masked.is_empty();
     let plan = Arc::new(plan);
     let last = plan.clone();
+    // This empty stream is chained to the end, to pass on the store's final statistics.
     let end = stream::poll_fn(move |_| {
         last.share_statistics();
         Poll::Ready(None)
@@ -42,6 +49,8 @@ pub fn masked(runs: RunStream, plan: ReadPlan, pool: Pool) -> RunStream {
         None => mask_group(runs, plan.clone(), pool.clone()).right_future(),
     });
     let mut seen = HashSet::new();
+    // If runs are dropped here, the store's count of new streams would include streams that the reader never
+    // sees.
     let count_streams = move |mut run: Run| {
         if drops_runs {
             run.new_streams = seen.insert(run.stream.fingerprint).into();
@@ -55,12 +64,15 @@ fn label_bytes(run: &Run) -> u64 {
     run.stream.labels.bytes().len() as u64
 }
 
-/// Groups the runs that are ready at the same time.
+/// Groups the runs that are available without waiting. A group ends when it reaches `bytes_max` or contains
+/// an error.
 fn groups(runs: RunStream, bytes_max: u64) -> impl stream::Stream<Item = Vec<Result<Run>>> + Send {
     stream::unfold(runs.fuse(), move |mut runs| async move {
         let (mut group, mut bytes) = (vec![runs.next().await?], 0);
         while let Some(Ok(last)) = group.last() {
             bytes += last.rows.held_bytes() + label_bytes(last);
+            // The three `Some`s mean that the group has room, that the next poll is ready, and that the
+            // stream has not ended.
             let Some(Some(Some(next))) = (bytes < bytes_max).then(|| runs.next().now_or_never()) else {
                 break;
             };
@@ -70,6 +82,7 @@ fn groups(runs: RunStream, bytes_max: u64) -> impl stream::Stream<Item = Vec<Res
     })
 }
 
+/// Masks a group of runs as one job. A small group, or one with nothing to hide, is handled inline.
 async fn mask_group(runs: Vec<Result<Run>>, plan: Arc<ReadPlan>, pool: Pool) -> Result<RunStream> {
     let row_bytes: u64 = runs.iter().flatten().map(|run| run.rows.held_bytes()).sum();
     let label_bytes: u64 = runs.iter().flatten().map(label_bytes).sum();
@@ -127,7 +140,8 @@ impl ReadPlan {
         self.wanted.stats.rows_passed.fetch_add(count as u64, Relaxed);
     }
 
-    /// The run as the reader sees it; `None` if no row of it is wanted. With `is_clean`, it is known to have nothing to hide.
+    /// Returns the run as the reader sees it, or `None` if all its rows are filtered out. `is_clean` means
+    /// that the run is already known to have nothing to hide.
     pub(super) fn run(&self, run: Run, is_clean: bool, lease: &mut Lease) -> Result<Option<Run>> {
         check_cancelled()?;
         let stream = if is_clean { run.stream } else { self.masker.stream(run.stream) };
@@ -153,7 +167,8 @@ impl ReadPlan {
         Ok((!rows.is_empty()).then_some(Run { stream, rows, ..run }))
     }
 
-    /// Masks and filters rows. They are copied only if one of them changes or fails.
+    /// Masks and filters rows that have whole bodies. They are copied only if one of them changes or is
+    /// filtered out.
     fn complete_rows(&self, rows: RowColumns, clean: CleanParts, lease: &mut Lease) -> Result<RowColumns> {
         if clean == CleanParts::ALL && self.predicates.is_empty() {
             let end = |ends: &[u32]| ends.last().map_or(0, |end| *end as usize);
@@ -166,6 +181,7 @@ impl ReadPlan {
         let (mut stored_metadata, mut metadata) = (LabelsRef::EMPTY, None);
         for (at, stored) in rows.rows().enumerate() {
             check_cancelled()?;
+            // Consecutive rows with the same metadata reuse the masked result.
             if !clean.metadata && stored.metadata != stored_metadata {
                 (stored_metadata, metadata) = (stored.metadata, self.masker.metadata(stored.metadata));
             }
@@ -176,12 +192,16 @@ impl ReadPlan {
                 metadata: metadata.as_ref().map_or(stored.metadata, Labels::as_ref),
             };
             let is_unchanged = body.is_none() && metadata.is_none();
+            // A row that passed the store's prefilters only because of a hidden value does not count as
+            // scanned.
             let is_scanned = is_unchanged || self.prefilters.iter().all(|filter| filter.matches(&row));
             if is_scanned {
                 scanned_rows += 1;
                 scanned_bytes += row.body.len() + row.metadata.bytes().len();
             }
             let passes = is_scanned && self.predicates.iter().all(|predicate| predicate.matches(&row));
+            // Start the copy at the first row that changes or is dropped, and fill it with the preceding
+            // rows.
             if copy.is_none() && (!passes || body.is_some() && !only_filters || metadata.is_some()) {
                 let copy = copy.insert(RowColumnsBuilder::default());
                 rows.rows().take(at).for_each(|row| copy.push(needed(row, only_filters)));
@@ -205,7 +225,8 @@ impl ReadPlan {
         Ok(rows)
     }
 
-    /// Masks rows that have no bodies or only some fields of them. A content that many rows share is masked once.
+    /// Masks rows whose bodies were not read or were reduced to some fields. Content that many rows share is
+    /// masked once.
     fn reduced_rows(&self, rows: RunRows, clean: CleanParts, lease: &mut Lease) -> Result<RunRows> {
         let count = rows.as_ref().count_in(0..rows.len());
         self.count(count, if self.stored.projection.body { count * REDUCED_ROW_BYTES } else { 0 });
@@ -225,6 +246,7 @@ impl ReadPlan {
         };
         if self.stored.projection.body {
             let (sets, set_ends) = (&metadata[..], &metadata_ends[..]);
+            // Returns the field that the line at index `at` was taken from, according to its metadata.
             let field_at = |at: usize| {
                 let Some(end) = set_ends.get(at) else { return "" };
                 let start = at.checked_sub(1).map_or(0, |before| set_ends[before]);
@@ -255,7 +277,8 @@ impl ReadPlan {
     }
 }
 
-/// Gives each row its own content if there are more contents than rows, as when all runs of a page share them.
+/// Gives each row its own copy of its content if the shared contents outnumber the rows, as when all runs of
+/// a page share one set. Contents that belong to other runs then need not be masked.
 fn without_foreign_contents(rows: RunRows) -> RunRows {
     match rows {
         RunRows::Reduced(rows) if rows.as_ref().shared_contents() > rows.ts_ns.len() => {
@@ -275,8 +298,8 @@ fn without_foreign_contents(rows: RunRows) -> RunRows {
     }
 }
 
-/// Masks the texts that end at `ends` in `bytes`, each as the value of the field that `field_at` names. They are copied
-/// only if one of them changes.
+/// Masks a column of texts, which are concatenated in `bytes` and have the end offsets `ends`. The text at
+/// index `i` is masked as the value of the field `field_at(i)`. The column is copied only if a text changes.
 fn mask_column<'f>(
     bytes: &mut Bytes,
     ends: &mut [u32],

@@ -17,11 +17,11 @@ enum Unit {
 /// Reads the escape at the start of a text: its meaning and its length.
 type EscapeReader = fn(&[u8]) -> Option<(Unit, usize)>;
 
-/// A text without one layer of escapes.
+/// A text from which one layer of escapes has been removed.
 #[derive(Default)]
 pub struct DecodedText {
     pub text: Vec<u8>,
-    /// Place of each escape in the source and in `text`.
+    /// For each escape, its byte range in the source and the range of its replacement in `text`.
     places: Vec<(Range<usize>, Range<usize>)>,
     has_backslashes: bool,
     has_colours: bool,
@@ -33,13 +33,16 @@ impl DecodedText {
         Self::new(source, [0x1b, 0xc2], colour).map(|text| Self { has_colours: true, ..text })
     }
 
-    /// Resolves backslashes, or else the escapes of URLs and HTML. `None` if `source` has neither.
+    /// Decodes backslash escapes or, if there are none, URL and HTML escapes. Returns `None` if `source` has
+    /// neither.
     pub fn without_escapes(source: &[u8]) -> Option<Self> {
         let decoded =
             Self::new(source, [b'\\'; 2], backslash).map(|text| Self { has_backslashes: true, ..text });
         decoded.or_else(|| Self::new(source, *b"%&", web_escape))
     }
 
+    /// Decodes the escapes that `read` recognises, each of which begins with one of `first_bytes`. Returns
+    /// `None` if there are none.
     fn new(source: &[u8], first_bytes: [u8; 2], read: EscapeReader) -> Option<Self> {
         let (mut text, mut places, mut copied) = (Vec::new(), Vec::new(), 0);
         for at in memchr::memchr2_iter(first_bytes[0], first_bytes[1], source) {
@@ -69,6 +72,8 @@ impl DecodedText {
 
     /// Translates a non-empty edit of the decoded text into an edit of the source.
     pub fn source_edit(&self, edit: &Edit) -> Edit {
+        // One more layer of backslashes doubles those before a quote and adds one: `"` becomes `\"`, then
+        // `\\\"`. In text with URL or HTML escapes, the mask is not quoted.
         let quote_escapes = if self.has_backslashes {
             edit.quote_escapes.map(|count| 2 * count + 1)
         } else {
@@ -80,7 +85,8 @@ impl DecodedText {
         }
     }
 
-    /// Bytes of the source from which the byte `at` came.
+    /// Returns the source range that produced the decoded byte at `at`: a whole escape, or a single copied
+    /// byte.
     fn source_of(&self, at: usize) -> Range<usize> {
         let earlier = &self.places[..self.places.partition_point(|(_, decoded)| decoded.start <= at)];
         let start = match earlier.last() {
@@ -123,6 +129,7 @@ fn backslash(text: &[u8]) -> Option<(Unit, usize)> {
     Some((Unit::Byte(byte), 2))
 }
 
+/// Reads a `\uXXXX` escape, or two of them if they form a UTF-16 surrogate pair.
 fn unicode(text: &[u8]) -> Option<(Unit, usize)> {
     let unit = |at: usize| Some(number(text.get(at..at + 6)?.strip_prefix(b"\\u")?, 16)? as u16);
     let c =
@@ -150,7 +157,7 @@ fn web_escape(text: &[u8]) -> Option<(Unit, usize)> {
     Some((Unit::Char(c), end + 1))
 }
 
-/// Value of at most seven digits.
+/// Parses `digits` in `radix`. Callers pass at most seven digits, so the value cannot overflow.
 fn number(digits: &[u8], radix: u32) -> Option<u32> {
     digits.iter().try_fold(0, |value, digit| Some(value * radix + char::from(*digit).to_digit(radix)?))
 }

@@ -24,7 +24,8 @@ pub fn closing_quote(text: &[u8], mut at: usize, quote: u8) -> usize {
     text.len()
 }
 
-/// Position behind the bracket that closes the one at `at`, or the end of the text.
+/// Returns the offset just after the bracket that closes the one at `at`, or the end of the text. Quoted
+/// strings are skipped, and all kinds of brackets are treated alike.
 pub fn block_end(text: &[u8], mut at: usize) -> usize {
     let mut depth = 0;
     while let Some(byte) = text.get(at) {
@@ -71,13 +72,17 @@ pub fn within_values(json: &[u8], mut edits: &[Edit]) -> Vec<Edit> {
     fitted
 }
 
-/// Adds edits for the hidden fields of `json`, which is the value at `parent`, and for the pairs in its strings.
+/// Adds edits for the hidden fields of `json`, which is the value at the path `parent`, and for the key-value
+/// pairs inside its strings. Returns the field paths of the strings whose members can be searched only after
+/// unescaping.
 pub fn find_fields(rules: &Rules, parent: &[u8], json: &[u8], edits: &mut Vec<Edit>) -> StringPaths {
     let mut paths = StringPaths::new();
     let (mut path, mut at, mut is_hidden) = (FieldPath::below(parent), 0, false);
     while let Some(token) = next_token(json, at) {
         at = token.end;
         let content = token.start + 1..token.end - 1;
+        // `is_hidden` is true if the previous token was a hidden key, which makes this token the value to
+        // hide.
         match (json[token.start], std::mem::take(&mut is_hidden)) {
             (b'"', true) => edits.push(Edit::plain(content)),
             (b'{' | b'[', true) => {

@@ -1,7 +1,10 @@
 //! Finds hidden fields in any text: logfmt, URLs, headers, XML, printed objects, and JSON that is truncated or has a prefix.
 //!
-//! The search looks for a key in front of every separator, also within other values, so a stray quote cannot make it miss a
-//! field. Where the end of a value is uncertain, the later one is taken.
+//! `find` visits every `:`, `=` and `>`, even inside other values, so a stray quote cannot make it miss a
+//! field. At each one, `pair` or `element` reads the key to the left and guesses the `Syntax`. If the key's
+//! path is hidden, `value` finds the extent of the value. Otherwise, a value with members extends the
+//! `FieldPath`, so that `user={email=x}` gives the path `user.email`. Where the end of a value is uncertain,
+//! the later end is chosen.
 
 use super::escapes::DecodedText;
 use super::json::{block_end, closing_quote};
@@ -17,7 +20,7 @@ const PASSES_MAX: usize = 64;
 /// their own.
 const UNCLOSED_MAX: usize = 16;
 
-/// Keys from the outermost object to the current field.
+/// The keys from the outermost object to the current field, joined with dots.
 pub struct FieldPath {
     keys: Vec<u8>,
     /// Length of the keys that lead to the text itself.
@@ -31,7 +34,7 @@ impl FieldPath {
         Self { keys: parent.to_vec(), root_len: parent.len(), parents: Vec::new() }
     }
 
-    /// The part of the path in which the name of a deeper field can begin.
+    /// Returns the tail of the path. A hidden name that ends in a deeper key can only begin within this part.
     pub fn end(&self) -> &[u8] {
         &self.keys[self.keys.len().saturating_sub(2 * NAME_BYTES_MAX)..]
     }
@@ -97,7 +100,8 @@ struct Parent<'t> {
     tag: &'t [u8],
 }
 
-/// Edits for the values of the hidden fields in `text`, whose paths continue `parent`. Adds the strings with members to `paths`.
+/// Returns the edits for the values of hidden fields in `text`, which is the value at the path `parent`. Adds
+/// to `paths` the field path of each double-quoted string that has members.
 pub fn find(rules: &Rules, parent: &[u8], text: &[u8], paths: &mut StringPaths) -> Vec<Edit> {
     let (mut edits, mut path, mut parents) = (Vec::new(), FieldPath::below(parent), Vec::<Parent<'_>>::new());
     let (mut quotes, mut searched_bytes, mut last, mut tag) = (QuoteState::default(), 0, 0, &text[..0]);
@@ -107,6 +111,7 @@ pub fn find(rules: &Rules, parent: &[u8], text: &[u8], paths: &mut StringPaths) 
             tag = &text[open..skip(text, open, |byte| is_word_byte(byte) || b"_-.:/".contains(&byte))];
         }
         last = at;
+        // An end tag closes the innermost open element of that name, and any unclosed elements inside it.
         if text[at] == b'>'
             && let [b'/', name @ ..] = std::mem::take(&mut tag)
         {
@@ -121,14 +126,15 @@ pub fn find(rules: &Rules, parent: &[u8], text: &[u8], paths: &mut StringPaths) 
             continue;
         };
         let (start, is_element) = (pair.value_start, pair.syntax == Syntax::Xml);
-        // The first key in `user=Account(name=a)` begins with the name of the type, which is no part of the path.
+        // The first key in `user=Account(name=a)` is read as `Account(name`, but the type name is not part of
+        // the path.
         let inner_key = memchr::memrchr2(b'(', b'[', pair.key).map(|open| &pair.key[open + 1..]);
         // An attribute continues the path of its element. A hidden element's attributes, such as its type,
         // stay visible.
         let is_attribute =
             text[at] == b'=' && (1..=NAME_BYTES_MAX).contains(&tag.len()) && !hides_field(rules, tag);
         let attribute = is_attribute.then(|| [local_name(tag), local_name(pair.key)].join(&b'.'));
-        // The last key stays in the path.
+        // Try each reading of the key. If none is hidden, the last one stays in the path.
         let keys =
             [attribute.as_deref(), inner_key, Some(pair.key), is_element.then(|| local_name(pair.key))];
         if keys.into_iter().flatten().any(|key| path.set_key(key).is_hidden(rules)) {
@@ -191,6 +197,7 @@ impl QuoteState {
         while self.position < at {
             let quote = closing_quote(&text[..at], self.position, b'"');
             if quote < at {
+                // A quote directly after a letter or digit never opens a string.
                 self.is_open = !self.is_open && !text[..quote].last().is_some_and(u8::is_ascii_alphanumeric);
             }
             self.position = quote + 1;
@@ -199,7 +206,8 @@ impl QuoteState {
     }
 }
 
-/// The element whose start tag ends at `at`.
+/// Returns the XML element whose start tag ends with the `>` at `at`. End tags and self-closing tags give
+/// `None`.
 fn element(text: &[u8], at: usize) -> Option<Pair<'_>> {
     let open = memchr::memrchr2(b'<', b'>', &text[..at])?;
     let end = skip(text, open + 1, |byte| is_word_byte(byte) || b"_-.:".contains(&byte));
@@ -208,8 +216,9 @@ fn element(text: &[u8], at: usize) -> Option<Pair<'_>> {
     is_tag.then(|| Pair { key: &text[open + 1..end], syntax: Syntax::Xml, value_start: at + 1 })
 }
 
-/// The pair whose `:` or `=` is at `at`.
+/// Returns the pair whose `:` or `=` is at `at`, or `None` if there is no key or the value is missing.
 fn pair(text: &[u8], at: usize) -> Option<Pair<'_>> {
+    // The first colon of `a::b` and the colon of `://` are not separators. `=>` and `==` are two bytes long.
     let behind = match text[at..] {
         [b':', b':', b'a'..=b'z' | b'A'..=b'Z', ..] | [b':', b'/', b'/', ..] => return None,
         [b'=', b'>' | b'=', ..] => at + 2,
@@ -244,6 +253,7 @@ fn pair(text: &[u8], at: usize) -> Option<Pair<'_>> {
             &text[start..key_end]
         }
     };
+    // In `a= b=1`, the value of `a` is empty: the text after the space is the next pair.
     let is_empty = !is_colon
         && key_end == at
         && value_start > behind
@@ -268,7 +278,8 @@ fn ends_string(text: &[u8], at: usize) -> bool {
     matches!(text[at..], [b'"'] | [b'"', ..=b' ' | b',' | b'}' | b']', ..])
 }
 
-/// The edit for the value of `pair`. It may be empty.
+/// Returns the edit for the value of `pair`, whose range may be empty. `is_in_string` means that the pair
+/// itself lies inside a double-quoted string, so a quote may end that string instead of opening the value.
 fn value(text: &[u8], pair: &Pair<'_>, is_in_string: bool) -> Edit {
     let start = pair.value_start;
     let is_escaped_string =
@@ -331,6 +342,7 @@ fn bare_end(text: &[u8], start: usize, syntax: Syntax, is_in_string: bool) -> us
                 at = closing_quote(text, at + 1, b'\'');
             }
             b'&' | ..=b' ' if syntax == Syntax::Url => return at,
+            // The `[` of a terminal escape sequence is not an opening bracket.
             b'{' | b'[' | b'(' if text[at - 1] != 0x1b => depth += 1,
             b'}' | b']' | b')' => depth = depth.saturating_sub(1),
             _ if depth > 0 => {}

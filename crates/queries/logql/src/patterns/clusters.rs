@@ -56,12 +56,14 @@ impl<'t> Template<'t> {
 
     /// Splits this template into one template for each distinct message among its lines.
     fn by_message(self, shapes: &[Shape<'t>]) -> Vec<Self> {
+        // A placeholder where some line has a real word, and not just a number, may cover different messages.
         let has_several_words = |at: &usize| self.has_word[*at] && self.tokens[*at].word.is_none();
         let positions =
             phrases::near_positions(&Vec::from_iter((0..self.tokens.len()).filter(has_several_words)));
         if positions.is_empty() {
             return vec![self];
         }
+        // `columns[i][j]` is the word that member `j` has at token position `positions[i]`.
         let mut columns = vec![Vec::with_capacity(self.members.len()); positions.len()];
         for tokens in self.members.iter().map(|at| tokens::split(shapes[*at].text)) {
             columns
@@ -103,8 +105,8 @@ pub fn cluster<'l, T>(
     clusters
 }
 
-/// The part of a line that is clustered. It ends at the first byte that is not UTF-8, or after [`LINE_BYTES_MAX`]. A digit then stands
-/// for the rest, which makes the last token a placeholder.
+/// Returns the part of a line that is clustered. It ends at the first byte that is not UTF-8, or after
+/// [`LINE_BYTES_MAX`]. A `0` is appended to a truncated line, which turns its last token into a placeholder.
 fn excerpt(line: &[u8]) -> Cow<'_, str> {
     let start = &line[..line.len().min(LINE_BYTES_MAX)];
     let text = str::from_utf8(start)
@@ -112,6 +114,8 @@ fn excerpt(line: &[u8]) -> Cow<'_, str> {
     if text.len() == line.len() { text.into() } else { format!("{text}0").into() }
 }
 
+/// Returns the indexes of `texts`, grouped by pattern. Shapes with the same token count and first word form a
+/// leaf of Drain's tree, and only shapes of one leaf can share a template.
 fn members_by_pattern(texts: &[Cow<'_, str>]) -> BTreeMap<String, Vec<usize>> {
     let shapes = shapes::group(texts.iter().map(|text| &**text));
     let mut leaves = HashMap::<(usize, Option<&str>), Vec<usize>>::new();
@@ -150,7 +154,8 @@ fn add<'t>(leaf: &mut Vec<Template<'t>>, tokens: Vec<Token<'t>>, at: usize) {
     }
 }
 
-/// Fraction of equal words. Placeholders do not count, so that fixed words decide, unless all tokens are equal.
+/// Returns the fraction of tokens that are equal words. Matching placeholders do not count, so that the fixed
+/// words decide. Identical token lists have the similarity 1.
 fn similarity(template: &[Token<'_>], line: &[Token<'_>]) -> f64 {
     if template == line {
         return 1.0;

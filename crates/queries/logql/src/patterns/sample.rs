@@ -1,7 +1,9 @@
 //! A weighted sample of stored lines, at a cost that does not grow with their number.
 //!
-//! If there are few lines, all are read. Otherwise only some stored runs are read ([`probes`]). Either way, a [`Reservoir`] keeps a bounded
-//! number of the lines.
+//! `sample` first estimates from the index how many bytes the selections cover. If that is little, `read_all`
+//! reads every line. Otherwise `read_probes` reads only some stored runs ([`probes`]), and scales each line's
+//! weight by the number of rows that its probe represents. Either way, a [`Reservoir`] keeps a bounded number
+//! of the lines.
 
 mod probes;
 mod reservoir;
@@ -18,7 +20,8 @@ use std::sync::Arc;
 
 /// All lines are read if they total at most this many bytes per allowed probe, because probing would decode about as many pages.
 const COMPLETE_BYTES_PER_PROBE: u64 = 512 << 10;
-/// Bytes after which a probe stops, because its lines are much denser than the index suggests.
+/// Number of bytes after which a probe stops reading. It is reached only if the lines are much denser than
+/// the index suggests.
 const PROBE_BYTES_MAX: u64 = 4 * PROBE_BYTES;
 /// Minimum and maximum number of concurrent probes. On an object store, each probe waits for a round trip.
 const PARALLEL_PROBES: (u64, u64) = (4, 16);
@@ -60,7 +63,7 @@ pub struct SampledLine {
 pub struct Sample {
     /// The lines, oldest first.
     pub lines: Vec<SampledLine>,
-    /// Whether these are all lines, each with its own time and the weight 1.
+    /// Whether the sample contains every line, each with its own timestamp and a weight of 1.
     pub is_complete: bool,
     /// Lease on the memory of the lines.
     pub memory: Lease,
@@ -80,8 +83,8 @@ impl Slices {
     }
 }
 
-/// Samples the lines of `selections`, which have the time `range`, no predicates, and ask for complete rows. The same stored runs always
-/// give the same sample.
+/// Samples the lines of `selections`. Each selection must have the time range `range`, have no predicates,
+/// and request complete rows. The same stored runs always give the same sample.
 ///
 /// # Errors
 /// Errors of the store; [`base::ErrorKind::Limit`] if the list of streams or the sample does not fit into `memory`.
@@ -146,8 +149,9 @@ impl Reader<'_> {
             futures_util::stream::iter(reads).buffered(parallel as usize).try_collect().await?;
         let scale = move |at: usize, fraction: f64, line: &mut SampledLine| {
             let (probe, Amount { rows, bytes }) = (&probes.list[at], amounts[at]);
-            // The index also counts deleted lines and duplicates. Dividing by the count of the index, and not by the number of
-            // lines that were read, leaves them out of the estimate.
+            // The index also counts deleted lines and duplicates. Dividing by the index's row count, and not
+            // by the number of lines that were read, leaves them out of the estimate. A probe that stopped
+            // early has to use the number of lines read.
             let covered_rows = if bytes > PROBE_BYTES_MAX { rows as f64 } else { probe.indexed_rows };
             line.weight *= probe.represented_rows() / covered_rows.max(1.0);
             line.ts_ns = probes.represented_time_ns(probe, line.ts_ns, fraction);
@@ -157,7 +161,8 @@ impl Reader<'_> {
         Ok(Sample { is_complete: false, ..sample })
     }
 
-    /// Reads `selection` until more than `bytes_max` are read. `part_at` gives the part of the sample for the time of a line.
+    /// Feeds `selection` to the reservoir, and stops once more than `bytes_max` bytes have been read.
+    /// `part_at` maps a line's timestamp to its part of the sample: a time slice or a probe.
     async fn read(
         &self,
         selection: Selection,

@@ -38,7 +38,8 @@ pub struct Token<'t> {
 }
 
 impl<'t> Token<'t> {
-    /// A word with a digit is a value, and becomes a placeholder.
+    /// Creates a token from a word and its leading white space. A word that contains a digit is taken for a
+    /// value, and becomes a placeholder.
     fn new(text: &'t str) -> Self {
         let (space, word) = text.split_at(text.len() - text.trim_start().len());
         Self { space, word: Some(word).filter(|word| !word.bytes().any(|byte| byte.is_ascii_digit())) }
@@ -54,7 +55,8 @@ impl<'t> Token<'t> {
     }
 }
 
-/// Splits a line into tokens.
+/// Splits a line into tokens. For example, `took=15ms ok` gives `took`, `=`, a placeholder, and `ok` with its
+/// leading space.
 pub fn split(text: &str) -> Vec<Token<'_>> {
     let mut tokens = Vec::with_capacity((text.len() / 4).min(TOKENS_MAX));
     let mut start = 0;

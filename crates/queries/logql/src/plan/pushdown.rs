@@ -1,4 +1,9 @@
-//! Filters of a pipeline that the store evaluates while it reads.
+//! Decides which filters of a pipeline the store evaluates while it reads.
+//!
+//! `Pushdown::new` walks the stages in order, tracks whether the text and the labels are still the stored
+//! ones, and gives each stage a `Placement`. In `|= "error" | json | status="500"`, the store evaluates the
+//! line filter, and the engine runs the other two stages. `required_fields` also passes `status="500"` to the
+//! store as a required field value.
 
 use crate::reserved_labels::EXTRACTED_SUFFIX;
 use base::{Error, Result};
@@ -140,7 +145,8 @@ impl Pushdown {
         Ok(Placement::Store)
     }
 
-    /// Lets the store drop the rows whose metadata fails `join`. A row without it may get its value from the text.
+    /// Lets the store drop the rows whose metadata fails `join`. A row that lacks the label is kept if the
+    /// join is negated, or if the row may still get a value from its text.
     fn push_join(&mut self, join: &Join, follows_only_filters: bool) -> Placement {
         let is_any_label = join.label == trace_id::ANY_LABEL;
         let name = if is_any_label { trace_id::OTLP_LABEL } else { &join.label };
@@ -217,7 +223,8 @@ fn required_fields(stages: &[Stage]) -> Vec<FieldValue> {
     matchers.iter().map(|m| FieldValue { name: m.name.to_string(), value: m.value.to_string() }).collect()
 }
 
-/// Whether `stage` drops only labels that the engine has made, as Logs Drilldown does behind its parsers.
+/// Whether `stage` drops only labels that the engine generates, such as `__error__`. Logs Drilldown puts such
+/// a stage after its parsers.
 fn drops_only_errors(stage: &Stage) -> bool {
     let is_reserved =
         |item: &NameOrMatcher| matches!(item, NameOrMatcher::Name(name) if name.starts_with("__"));
@@ -248,7 +255,8 @@ fn is_stored_label(name: &str) -> bool {
     !name.starts_with("__") && !name.ends_with(EXTRACTED_SUFFIX)
 }
 
-/// The same filter for the store, or `None` if the store cannot evaluate it: patterns and addresses.
+/// Converts `filter` to the store's form. Returns `None` for pattern filters and `ip()` filters, which the
+/// store cannot evaluate.
 fn store_filter(filter: &LineFilter) -> Result<Option<model::LineFilter>> {
     let negated = match filter.op {
         LineOp::Contains | LineOp::Regex => false,

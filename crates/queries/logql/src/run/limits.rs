@@ -51,8 +51,8 @@ pub fn check_length(limits: &Limits, start_ns: i64, end_ns: i64) -> Result<()> {
     )))
 }
 
-/// Rejects a cursor if the query selects or orders lines by more than time: the next page could not start
-/// from a time then.
+/// Rejects a cursor if the query selects or orders lines by anything other than time, because the next page
+/// could then not resume from a timestamp.
 ///
 /// # Errors
 /// [`base::ErrorKind::Invalid`].

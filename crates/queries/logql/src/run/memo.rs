@@ -10,10 +10,10 @@ use std::hash::{BuildHasher, BuildHasherDefault, Hasher};
 use std::sync::Arc;
 use xxhash_rust::xxh3::xxh3_128_with_seed;
 
-/// Streams grouped by the labels that a query uses. A group is named by its position.
+/// Streams grouped by the labels that a query uses. A group is identified by its index.
 #[derive(Default)]
 pub(super) struct StreamGroups {
-    /// Positions in `pipelines` by the bytes of these labels.
+    /// Maps the encoded labels of a group to its index in `pipelines`.
     positions: HashMap<Box<[u8]>, usize, foldhash::fast::RandomState>,
     /// Pipeline of each group, bound to its labels.
     pipelines: Vec<Arc<StreamPipeline>>,
@@ -58,7 +58,7 @@ impl StreamGroups {
 
     /// Approximate bytes held, for memory budgets.
     pub fn held_bytes(&self) -> u64 {
-        // The key and the pipeline have the labels of the group, the latter in two forms.
+        // A group's labels are stored three times: once in the key, and in two forms in the pipeline.
         self.pipelines.len() as u64 * GROUP_BYTES + 3 * self.label_bytes
     }
 }
@@ -100,9 +100,9 @@ impl<T> Default for Memo<T> {
 }
 
 impl<T: Copy> Memo<T> {
-    /// Hashes of the contents of `rows`, by position of the content. `None` if rows of the group rarely
-    /// repeat, because the memo would then cost more than it saves. Without `with_bodies` only the lengths of
-    /// bodies count.
+    /// Returns a hash for each shared content of `rows`, indexed like the contents. Returns `None` if `rows`
+    /// share no contents, or if the group's rows rarely repeat, because the memo would then cost more than it
+    /// saves. If `with_bodies` is false, only the length of each body is hashed, not its text.
     pub fn content_hashes(
         &self,
         group: usize,
@@ -113,6 +113,7 @@ impl<T: Copy> Memo<T> {
         if rows.shared_contents() == 0 || self.groups.get(group).is_some_and(rarely_hits) {
             return None;
         }
+        // A zero hash marks a content that no row has referred to yet.
         let mut hashes = vec![ContentHash::default(); rows.shared_contents()];
         let mut unknown = hashes.len();
         for at in 0..rows.len() {

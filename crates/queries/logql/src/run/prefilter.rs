@@ -1,12 +1,15 @@
 //! Prefilter of log queries: finds the times of lines that may pass the pipeline, so that only these lines
 //! are read whole.
 //!
-//! It runs the pipeline itself on reduced rows ([`Reduction`]), which hold just the fields that the
-//! filters read. A line that it keeps may still be dropped when it is read whole; a line that it drops cannot
-//! pass.
+//! The prefilter runs the query's pipeline on reduced rows ([`Reduction`]), which hold only the fields that
+//! the filters read. A line that it keeps may still be dropped when it is read whole, but a line that it
+//! drops cannot pass. Timestamps are converted to ranks (`time_rank`), so that one heap can keep the first
+//! `limit` of them in either direction. Once the heap is full, its lowest rank is the cutoff, and rows beyond
+//! it are *surplus*.
 //!
-//! A store cannot learn during a selection that older rows are no longer needed. If it keeps returning them, as when many streams
-//! each have a page for the whole range, the search starts again with the part of the range that is left.
+//! A running selection cannot be told about the cutoff. If the store keeps returning surplus rows, as when
+//! many streams each have one page for the whole range, `prefilter` restarts the search on the range up to
+//! the cutoff.
 
 use super::context::QueryContext;
 use super::fetch::{FetchedRun, RunSink};
@@ -22,7 +25,7 @@ use std::collections::BinaryHeap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicI64, AtomicUsize, Ordering};
 
-/// Most stream groups that a thread keeps for its next job.
+/// A thread's cache is discarded after a job if it has more stream groups than this.
 const GROUPS_MAX: usize = 16_384;
 
 /// Number of rows with shared contents that take as long to process as one evaluation of the pipeline.
@@ -31,7 +34,7 @@ const SHARED_ROWS_PER_EVALUATION: usize = 256;
 /// Number of rows beyond the limit after which the first search restarts. Reading them costs about as much as planning a search
 /// and reading its first pages.
 const FIRST_SURPLUS_ROWS_MAX: usize = 1 << 15;
-/// Factor by which each further search tolerates more such rows, so that there are few searches.
+/// Factor by which the tolerated number of surplus rows grows with each restart, which keeps restarts few.
 const SURPLUS_GROWTH: usize = 8;
 /// A search restarts only if it has received more than this many rows beyond the limit for each row that it needed.
 const SURPLUS_PER_NEEDED_ROW: usize = 2;
@@ -40,7 +43,7 @@ const SURPLUS_PER_NEEDED_ROW: usize = 2;
 pub(super) struct PrefilteredLines {
     /// Part of the range that was searched. With a limit it ends at the last line that the limit allows.
     pub range: TimeRange,
-    /// Times in `range` at which lines may pass; at all others none does.
+    /// The times in `range` at which a line may pass. No line passes at any other time in `range`.
     pub times: TimeSet,
 }
 
@@ -89,14 +92,16 @@ pub(super) async fn prefilter(
             return Ok(Some(PrefilteredLines { range, times: TimeSet::new(times.collect()) }));
         }
         for selection in &mut selections {
-            // Many pages have rows in this range, so it would not pay to read them in small steps.
+            // Many pages have rows in this range, so reading them in small steps, as a limit hint requests,
+            // would not pay off.
             (selection.range, selection.limit_hint) = (range, None);
         }
         surplus_rows_max = surplus_rows_max.saturating_mul(SURPLUS_GROWTH);
     }
 }
 
-/// Rank of a time: lines that come first in `direction` have the highest.
+/// Maps a timestamp to a rank that is highest for the lines that come first in `direction`. Bitwise NOT
+/// reverses the order without overflow, and is its own inverse.
 fn time_rank(direction: Direction, ts_ns: i64) -> i64 {
     if direction == Direction::Backward { ts_ns } else { !ts_ns }
 }
@@ -137,6 +142,7 @@ struct ThreadCache {
 struct SurplusRows {
     /// Rows that lay beyond the last line within the limit.
     rows: AtomicUsize,
+    /// Rows that were still within the limit when they arrived.
     needed_rows: AtomicUsize,
     rows_max: usize,
     /// Whether surplus rows stopped the search early, in which case it may have missed lines.
@@ -163,9 +169,9 @@ struct Prefilter {
     caches: Mutex<Vec<ThreadCache>>,
     direction: Direction,
     limit: usize,
-    /// Lowest rank in `nearest` once that is full, else [`i64::MIN`].
+    /// The cutoff: the lowest rank in `nearest` once that is full, and [`i64::MIN`] until then.
     last_rank: AtomicI64,
-    /// Ranks of the first `limit` times with the lowest on top, and the lease on their memory.
+    /// A min-heap with the ranks of the first `limit` passing rows found so far, and the lease on its memory.
     nearest: Mutex<(BinaryHeap<Reverse<i64>>, Lease)>,
     surplus: SurplusRows,
 }
@@ -198,6 +204,7 @@ impl RunSink for Prefilter {
 }
 
 impl Prefilter {
+    /// Counts the ascending timestamps `ts_ns` as surplus or needed. Does nothing until there is a cutoff.
     fn count_surplus(&self, ts_ns: &[i64]) {
         let last_rank = self.last_rank.load(Ordering::Relaxed);
         if last_rank == i64::MIN {
@@ -212,8 +219,8 @@ impl Prefilter {
         self.surplus.needed_rows.fetch_add(ts_ns.len() - surplus, Ordering::Relaxed);
     }
 
-    /// Ranks of the first rows that pass, as far as they may be within the limit. Rows with equal contents go through the
-    /// pipeline once.
+    /// Returns the ranks of the first `limit` rows that pass the pipeline, ignoring rows beyond the cutoff.
+    /// The pipeline runs once for rows that share their content.
     fn passing_ranks(&self, cache: &mut ThreadCache, group: usize, rows: RowsRef<'_>) -> Vec<i64> {
         let is_backward = self.direction == Direction::Backward;
         let positions = (0..rows.len()).map(|at| if is_backward { rows.len() - 1 - at } else { at });
@@ -227,6 +234,7 @@ impl Prefilter {
         };
         let mut scratch = Scratch::default();
         let hashes = cache.memo.content_hashes(group, rows, true);
+        // `results` has one entry per shared content, which is `None` until the content has been evaluated.
         let mut results = match &hashes {
             Some(hashes) => cache.memo.lookup(group, hashes),
             None => vec![None; rows.shared_contents()],
@@ -262,6 +270,7 @@ impl Prefilter {
         ranks
     }
 
+    /// Merges `ranks` into the heap, keeping the `limit` highest, and updates the cutoff.
     fn add(&self, ranks: Vec<i64>) -> Result<()> {
         let mut nearest = self.nearest.lock();
         let (heap, lease) = &mut *nearest;

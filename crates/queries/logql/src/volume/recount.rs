@@ -1,4 +1,9 @@
-//! Exact counts for runs that cross a boundary of a time range. The statistics of such a run do not show on which side its rows lie.
+//! Exact counts for runs that cross a boundary of a time range. The statistics of such a run do not show on
+//! which side its rows lie.
+//!
+//! `Exactness::of` finds these runs and checks that reading them is cheap enough. The caller then reads the
+//! rows in `Recount::windows` and passes them to `Recount::add`. Finally, `Recount::apply` replaces the runs
+//! with new statistics, each of which lies within a single range.
 
 use hashbrown::HashMap;
 use model::{Labels, RowColumns, RunStats, StreamStats, TimeRange};
@@ -31,10 +36,10 @@ pub struct Recount {
 
 #[derive(Debug, Default)]
 struct StreamCounts {
-    /// Time ranges of the replaced runs, ascending. Each run in the stream lies either within one range or
-    /// outside all ranges.
+    /// Time spans of the replaced runs, ascending. Each run of the stream lies either within one span or
+    /// outside all spans.
     spans: Vec<TimeRange>,
-    /// Counted rows, with the position of the range in which they lie.
+    /// Statistics of the counted rows, each with the index of its range in `Recount::ranges`.
     counts: Vec<(usize, RunStats)>,
 }
 
@@ -57,7 +62,8 @@ impl Exactness {
         let mut counted = HashMap::new();
         for stream in streams.iter().filter(|stream| stream.runs.iter().any(crosses)) {
             let crossing = joined(stream.runs.iter().filter(|run| crosses(run)).map(span_of).collect());
-            // Rows do not tell which run they come from, so the runs that overlap a crossing one are counted again with it.
+            // A row does not record which run it came from, so runs that overlap a crossing run are recounted
+            // along with it.
             let mut spans = joined(stream.runs.iter().map(span_of).collect());
             spans.retain(|span| crossing.iter().any(|crossing| span.contains(crossing.start_ns)));
             counted.insert(stream.stream.labels.clone(), StreamCounts { spans, counts: Vec::new() });

@@ -1,4 +1,5 @@
-//! The end of a table: `| stats count(), p99(took) as slow by (path) | count > 9 | sort by (slow) | limit 5`.
+//! Parses the stages that turn a log query into a table: `| stats count() as n, p99(took) as slow by (path) |
+//! n > 9 | sort by (slow) | limit 5`.
 
 use super::Parser;
 use crate::ast::{LabelFilter, LogExpr, SortKey, Statistic, StatisticFunction, TableExpr};
@@ -19,8 +20,8 @@ fn is_name(token: &Token<'_>, name: &str) -> bool {
     matches!(token, Token::Identifier(found) if found.eq_ignore_ascii_case(name))
 }
 
-/// Returns the text of a name token. Function tokens count too, because the lexer reads a function's name as that function before `(` and
-/// `by (`.
+/// Returns the text of a token that can serve as a name. Function tokens count too, because the lexer turns a
+/// function's name into such a token whenever `(` or `by (` follows.
 fn name_of(token: &Token<'_>) -> Option<String> {
     match token {
         Token::Identifier(name) if name.starts_with(|c: char| c.is_alphabetic() || c == '_') => {
@@ -66,6 +67,8 @@ impl Parser<'_> {
         Ok(table)
     }
 
+    /// Parses one stage after `stats`. Filters must come first, then at most one `sort by`, then at most one
+    /// `limit`.
     fn row_stage(&mut self, table: &mut TableExpr) -> Result<()> {
         let is_sort = self.next_is_sort_by()?;
         let is_limit = is_name(self.peek()?, "limit") && matches!(self.second_token(), Ok(Token::Number(_)));
@@ -144,7 +147,8 @@ impl Parser<'_> {
         Ok(keys)
     }
 
-    /// Parses the name of a column, or a statistic as it is written after `stats`.
+    /// Parses a reference to a column, and returns the column's name. The reference is either that name or a
+    /// statistic as it is written after `stats`, such as `p99(took)`.
     fn column(&mut self, table: &TableExpr) -> Result<String> {
         self.peek()?;
         let name = if matches!(self.second_token(), Ok(Token::Word(Word::OpenParen))) {
@@ -190,6 +194,7 @@ fn check_columns(table: &TableExpr) -> Result<()> {
     }
 }
 
+/// Checks that a filter after `stats` only compares statistics with numbers, durations or byte sizes.
 fn check_filter(table: &TableExpr, filter: &LabelFilter) -> Result<()> {
     let names = || table.statistics.iter().map(Statistic::name);
     match filter {

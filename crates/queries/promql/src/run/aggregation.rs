@@ -174,8 +174,9 @@ impl Evaluator<'_> {
         Ok(sorted)
     }
 
-    /// Evaluates `limit_ratio`. A series is selected if the hash of its labels, as a fraction of all hashes, is less
-    /// than the ratio. A negative ratio selects the series that its complement leaves out.
+    /// Evaluates `limit_ratio`. A series is selected if its label hash, scaled to the range 0 to 1, is less
+    /// than the ratio. A negative ratio selects from the other end: -0.3 selects the series that 0.7 leaves
+    /// out.
     fn limit_ratio(
         &self,
         aggregation: &Aggregation,
@@ -210,7 +211,8 @@ impl Evaluator<'_> {
     ) -> Result<Vec<Series>> {
         let parameter = aggregation.parameter.as_ref().ok_or_else(|| Error::bug("a parameter is missing"))?;
         let label = self.string(parameter, steps)?;
-        // Names must be UTF-8. The parser replaces invalid bytes by U+FFFD, so the message takes the text of the query.
+        // Label names must be UTF-8. The parser has replaced invalid bytes with U+FFFD, so the message quotes
+        // the query text instead.
         if label.contains('\u{fffd}') {
             let text = parameter.span().of(&self.query.text);
             return Err(Error::invalid(format!("invalid label name {text}")));
@@ -218,6 +220,8 @@ impl Evaluator<'_> {
         if label.is_empty() {
             return Err(Error::invalid(format!("invalid label name {}", GoQuoted(&label))));
         }
+        // Collect the points into one series for each group and value, then count each series' points per
+        // step.
         let mut by_value: Vec<Series> = Vec::new();
         let mut positions = hashbrown::HashMap::new();
         for one in self.vector(&aggregation.inner, steps)? {

@@ -137,6 +137,8 @@ impl Evaluator<'_> {
         })))
     }
 
+    /// Evaluates a date function such as `hour`. Without an argument, it applies to the evaluation `times`,
+    /// in seconds.
     fn date_part(
         &self,
         call: &Call,

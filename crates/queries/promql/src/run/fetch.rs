@@ -1,4 +1,10 @@
 //! Reads a planned scan from the store.
+//!
+//! `SeriesFetcher::fetch` reads the scan's range in slices of time (`collect`). For each slice, `read_range`
+//! decodes the runs on the compute pool, and prunes samples that no window needs. Whether the range has been
+//! downsampled becomes known only while reading. If it has, the scan is repeated with segments, margins on
+//! both sides are read, and a `Restoration` is applied to the result. The scan is also repeated, without
+//! pruning, if pruning dropped samples that turn out to be needed.
 
 use super::fetched_series::{Origin, ReadSamples, is_worth_pruning};
 use super::pruning::Pruning;
@@ -50,7 +56,9 @@ impl SeriesShard {
 /// The downsampled or aggregated periods that the query has found so far and that a scan overlaps.
 #[derive(Clone, Copy, Debug)]
 struct SparseBlocks {
+    /// The period in which series may have segments.
     with_segments: Option<SparseTime>,
+    /// The period covered by blocks that were downsampled without segments.
     legacy: Option<SparseTime>,
 }
 
@@ -149,6 +157,8 @@ impl SeriesFetcher<'_> {
         !pass.reads_segments && !self.sparse(pass.scan).is_empty()
     }
 
+    /// Makes one pass over the scan's range. Between slices, the samples collected so far are pruned again,
+    /// unless downsampled data has been found.
     async fn collect(&mut self, pass: ScanPass<'_>, pruning: Option<Pruning>) -> Result<SeriesCollector> {
         let (scan, mut collector) =
             (pass.scan, SeriesCollector::new(pruning, self.samples_max, &self.budget)?);
@@ -197,6 +207,7 @@ impl SeriesFetcher<'_> {
                 let with_key = |(stream, samples): (Arc<Stream>, ReadSamples)| {
                     let labels = labels_with_tenant(tenants, tenant, &stream.labels);
                     self.series.add(&labels);
+                    // The key is the labels and whether the series drops its metric name.
                     ((labels, false), samples)
                 };
                 collector.add(runs?.into_iter().map(with_key))?;

@@ -1,4 +1,9 @@
-//! Series that were read for a query, until they are evaluated.
+//! Holds the series that a query has read until they are evaluated.
+//!
+//! `ReadSamples` accumulates the runs of one series as they arrive, and prunes each run if that saves memory.
+//! `FetchedSeries::new` then puts the runs in order, detects histogram resets and restores downsampled
+//! samples. Series that contain only floats are kept packed where possible, and are unpacked each time they
+//! are evaluated.
 
 use super::pruning::{PrunedSamples, Pruning};
 use super::restoration::Restoration;
@@ -67,6 +72,7 @@ impl FetchedSeries {
             Origin::Store(restoration) => restoration.filter(|restoration| restoration.concerns(&segments)),
             Origin::Subquery => None,
         };
+        // Packed runs that do not overlap and need no restoration are kept without unpacking them.
         if restoration.is_none() && samples.plain.is_empty() && are_apart {
             let may_have_markers = samples.packed.iter().any(PackedFloats::may_have_markers);
             let samples = SeriesSamples::Packed(samples.packed, samples.plain.omitted);
@@ -222,7 +228,7 @@ impl ReadSamples {
         })
     }
 
-    /// Adds samples of any time.
+    /// Adds the runs of `other`, which may come before, after or between the existing runs.
     pub fn append(&mut self, mut other: Self) {
         self.packed.append(&mut other.packed);
         self.plain.append(other.plain);
@@ -236,20 +242,23 @@ impl ReadSamples {
         self.pruned_from_ns.is_some()
     }
 
-    /// Whether pruning dropped samples without seeing other samples that lie between them. This happens if several stored series look
-    /// identical to a reader because the labels that distinguish them are hidden. Also true if pruning may have dropped the start of a
-    /// segment, or late samples within a segment.
+    /// Whether pruning may have dropped samples that are needed. One cause is overlapping runs, each of which
+    /// was pruned without seeing the other's samples. That happens if several stored series look identical to
+    /// a reader because the labels that distinguish them are hidden. The other cause is a segment whose
+    /// start, or late samples within it, may have been dropped.
     pub fn is_pruned_wrongly(&mut self) -> bool {
         let Some(pruned_from_ns) = self.pruned_from_ns else { return false };
         !self.are_runs_apart() || self.segments.iter().any(|segment| pruned_from_ns <= segment.end_ns)
     }
 
+    /// Sorts the time ranges of the runs, and returns whether none of them overlap.
     fn are_runs_apart(&mut self) -> bool {
         self.runs_ns.sort_unstable();
         self.runs_ns.is_sorted_by(|one, next| one.1 < next.0)
     }
 
-    /// Joins the runs and prunes them again, if that saves memory. No run between them may be missing.
+    /// Joins the runs and prunes them again, if that saves memory. All runs between the first and the last
+    /// must already have been added.
     pub fn prune_again(&mut self, pruning: &Pruning) {
         if self.runs_ns.len() < 2 || !self.segments.is_empty() || !self.are_runs_apart() {
             return;

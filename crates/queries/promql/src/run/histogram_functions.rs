@@ -1,4 +1,5 @@
-//! Functions of histograms: of native ones, and of classic ones, which are series of buckets with the label `le`.
+//! Histogram functions, for native histograms and for classic ones, which have one series per bucket with the
+//! label `le`.
 
 use super::evaluator::{Evaluator, Operand, Series, map_values, merge_equal_labels};
 use super::sample::bucket;
@@ -46,7 +47,8 @@ impl Evaluator<'_> {
         self.quantile_series(inner, q, &quantiles, steps).map(Operand::Vector)
     }
 
-    /// Evaluates `histogram_quantiles(v, "label", q…)`: the series of each quantile, which is the value of the label.
+    /// Evaluates `histogram_quantiles(v, "label", q…)`. Each `q` gives its own series, in which `label` is
+    /// set to that quantile.
     pub fn histogram_quantiles(&self, call: &Call, steps: &Steps) -> Result<Operand> {
         let [inner, label, quantile_args @ ..] = call.args.as_slice() else {
             return Err(Error::bug("arguments are missing"));
@@ -126,8 +128,8 @@ impl Evaluator<'_> {
         Ok(Operand::Vector(series))
     }
 
-    /// Maps each classic and each native histogram to a number. A label set that has both at the same step has no value
-    /// there.
+    /// Maps each classic and each native histogram to a number. If a label set has both kinds at the same
+    /// step, it has no value at that step.
     fn map_histograms(
         &self,
         inner: &Expr,

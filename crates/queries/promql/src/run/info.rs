@@ -1,4 +1,9 @@
-//! The function `info`: adds labels of info metrics, such as `target_info`, to the series of the same job and instance.
+//! The function `info`: adds labels of info metrics, such as `target_info`, to the series of the same job and
+//! instance.
+//!
+//! `info_series` reads the info series and indexes them by `job` and `instance`. For each point of an input
+//! series, `add_labels` finds the info series that are valid at that step (`current_info_series`) and copies
+//! their labels (`enriched_labels`).
 
 use super::evaluator::{Evaluator, Operand, Series, merge_equal_labels};
 use super::sample::Value;
@@ -54,6 +59,7 @@ impl Evaluator<'_> {
         for one in series {
             check_cancelled()?;
             let name = one.labels.get(METRIC_NAME).unwrap_or("");
+            // A series that is itself one of the selected info metrics is passed through unchanged.
             if selection.name_matchers.iter().all(|matcher| matcher.matches(name)) {
                 enriched.push(one);
                 continue;
@@ -95,15 +101,15 @@ fn identity(labels: &Labels) -> Option<Labels> {
     (!pairs.is_empty()).then(|| Labels::from_pairs(pairs))
 }
 
-/// Appends `series` to `enriched` with the labels that its info series have at each step. If these change, the points go
-/// to several series.
+/// Appends `series` to `enriched`, with the labels that its info series have at each step. If those labels
+/// change over time, the points are split across several series.
 fn add_labels(
     series: Series,
     candidates: &[InfoSeries],
     label_matchers: &[Matcher],
     enriched: &mut Vec<Series>,
 ) -> Result<()> {
-    // Info series rarely change, so the labels of the step before are mostly right.
+    // Info series rarely change, so the previous step's info series and resulting labels are cached.
     let mut previous_step: Option<(Vec<usize>, Option<Labels>)> = None;
     for (step, value) in series.points {
         let current = current_info_series(candidates, step)?;

@@ -67,7 +67,7 @@ impl Evaluator<'_> {
         for one in &mut series {
             if let Some(labels) = replacer.replace(&one.labels)? {
                 one.labels = labels;
-                // A name that the query sets is part of the result.
+                // A metric name that the query sets explicitly is kept in the result.
                 one.drops_name &= replacer.dst() != METRIC_NAME;
             }
         }
@@ -181,6 +181,7 @@ fn natural_order(a: &str, b: &str) -> Ordering {
             let digits = |text: &str| text.find(|c: char| !c.is_ascii_digit()).unwrap_or(text.len());
             let ((number_a, rest_a), (number_b, rest_b)) = (a.split_at(digits(a)), b.split_at(digits(b)));
             let (trim_a, trim_b) = (number_a.trim_start_matches('0'), number_b.trim_start_matches('0'));
+            // Comparing by length and then by text orders numbers of any size without parsing them.
             let order = trim_a.len().cmp(&trim_b.len()).then_with(|| trim_a.cmp(trim_b));
             if order != Ordering::Equal {
                 return order;

@@ -29,8 +29,8 @@ pub(super) const PART_POINTS: u64 = 400_000;
 /// Work for the labels of a series, in the unit of [`PART_POINTS`].
 const SERIES_POINTS: u64 = 100;
 
-/// Together, the results from several leaves without aggregations may take the query's memory divided by
-/// this.
+/// The combined results of several leaves without aggregations may take at most the query's memory limit
+/// divided by this number.
 const HELD_LEAVES_PARTS: u64 = 4;
 
 /// The value of a leaf, or of some of its parts.
@@ -62,7 +62,8 @@ impl BatchInput {
         Ok(Evaluator::new(&self.query, evaluation, &self.data, memory, self.samples_max))
     }
 
-    /// Evaluates the leaves of `evaluation` whose work exceeds one part of `part_points`.
+    /// Evaluates in parallel each leaf of `evaluation` whose work exceeds `part_points`. Returns the results
+    /// by node.
     ///
     /// # Errors
     /// See [`Evaluator::evaluate`].
@@ -116,6 +117,7 @@ impl BatchInput {
         let series = evaluator.stored_series(source_of(&leaf.expr), &leaf.steps)?;
         let mut index = GroupIndex::new(grouping.as_ref());
         let groups = series.iter().map(|one| index.position(one.labels.as_ref()) as u32);
+        // Pairs of a group index and a series index.
         let mut ordered: Vec<(u32, u32)> = groups.zip(0..).collect();
         ordered.sort_unstable();
         let (mut parts, mut points, mut unpacked_bytes) = (Vec::<Vec<u32>>::new(), 0, 0);
@@ -134,8 +136,10 @@ impl BatchInput {
         Ok(Parts { parts, unpacked_bytes })
     }
 
+    /// Evaluates the `parts` of `leaf` on the pool and merges the results in order. The parts run one at a
+    /// time if there is not enough memory for all threads.
     async fn evaluate_parts(&self, leaf: &Evaluation, parts: Parts, pool: &Pool) -> Result<Leaf<LeafValue>> {
-        // The scan has leased the memory for one thread.
+        // The scan has already leased the memory that one thread needs to unpack a series.
         let further_threads = self.budget.lease((pool.threads() as u64 - 1) * parts.unpacked_bytes).ok();
         let further_threads = further_threads.filter(|_| has_room(&self.budget));
         // Two jobs per thread keep one job queued, so that no thread idles while this task wakes up.
@@ -144,7 +148,8 @@ impl BatchInput {
             let (input, leaf) = (self.clone(), leaf.clone());
             pool.run(move || input.evaluate_part(&leaf, &positions))
         };
-        // Each part evaluates the constant arguments, which count only once.
+        // Every part evaluates the scalar arguments, but their points must count only once towards the sample
+        // limit.
         let constants = if let Expr::Call(call) = source_of(&leaf.expr) { call.args.len() - 1 } else { 0 };
         let constant_points = constants as u64 * u64::from(leaf.steps.count());
         let mut results = futures_util::stream::iter(parts.parts).map(start).buffered(jobs_max);
@@ -211,7 +216,7 @@ fn work_points(series: &FetchedSeries, leaf: &Evaluation) -> u64 {
     SERIES_POINTS + u64::from(leaf.steps.count()) + series.count()
 }
 
-/// The selector or the function of a range in a leaf.
+/// Returns the selector or range function of a leaf, without any aggregation above it.
 fn source_of(leaf: &Expr) -> &Expr {
     if let Expr::Aggregation(aggregation) = leaf { without_parentheses(&aggregation.inner) } else { leaf }
 }

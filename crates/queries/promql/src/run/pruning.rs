@@ -1,9 +1,14 @@
 //! Drops the samples of a series on which no value of the query depends.
 //!
-//! Time is cut into *panes* at every window start and end, so a window consists of whole panes. Panes outside all windows are dropped. In
-//! the other panes, only the samples that the functions need are kept (see [`Need`]), and an [`OmittedSamples`] summarizes the samples
-//! between two kept ones. The functions then give the same values from a few samples per step as from all samples. Pruned samples can be
-//! concatenated and pruned again, so a one-month window takes no more memory than a one-day window.
+//! Time is cut into *panes* at every window start and end, so a window consists of whole panes. Panes outside
+//! all windows are dropped. In the other panes, only the samples that the functions need are kept (see
+//! [`Need`]), and an [`OmittedSamples`] summarises the samples between two kept ones. The functions then give
+//! the same values from a few samples per step as from all samples. Pruned samples can be concatenated and
+//! pruned again, so a one-month window takes no more memory than a one-day window.
+//!
+//! A *break* is a position at which a sample must be kept together with its predecessor, such as a counter
+//! reset. For example, if a pane holds the counter values 1, 2, 3, 4, 0, 1, 2, 3, 4, `Need::Resets` keeps the
+//! first and the last sample, and the 4 and the 0 around the reset.
 
 use super::sample::OmittedSamples;
 use super::sample::histogram::Histogram;
@@ -31,7 +36,7 @@ pub(super) struct Pruning {
 
 #[derive(Clone, Copy, Debug)]
 struct Pane {
-    /// Last nanosecond. The pane begins after the end of the one before.
+    /// Last nanosecond of the pane. The pane begins just after the previous one ends.
     end_ns: i64,
     is_in_window: bool,
 }
@@ -56,6 +61,7 @@ impl Pruning {
 
     /// Whether pruning is likely to save memory for `count` samples between `first_ns` and `last_ns`.
     pub fn is_worthwhile(&self, count: usize, (first_ns, last_ns): (i64, i64)) -> bool {
+        // Estimates the number of panes. Each window adds two edges.
         let panes = |one: &Windows| {
             let steps = last_ns.abs_diff(first_ns) / one.steps.step_ns.unsigned_abs();
             2 * steps.saturating_add(1).min(u64::from(one.steps.count()))
@@ -190,10 +196,12 @@ impl Pruning {
         for pair in kept.windows(2) {
             let (one, next) = (pair[0], pair[1]);
             while panes.next_if(|pane| pane.end <= next).is_some() {}
+            // Samples are summarised only if both kept neighbours lie in the same pane.
             if panes.peek().is_none_or(|pane| one < pane.start) {
                 continue;
             }
             let (mut count, mut total) = ((next - one - 1) as u32, sum(one + 1..next));
+            // Fold in the summaries that earlier pruning left in this gap.
             while let Some((_, before)) = earlier.first().filter(|before| before.0 < ts_ns[next]) {
                 count = count.saturating_add(before.count);
                 before.sum.parts().into_iter().for_each(|part| total.add(part));
@@ -209,7 +217,7 @@ impl Pruning {
 
 /// Cuts time at each start and end of `windows`.
 fn panes_of(windows: &[Windows]) -> Vec<Pane> {
-    // Each edge has the number of windows that begin after it, minus those that end at it.
+    // Each edge is a time, with 1 where a window begins and -1 where one ends.
     let mut edges: Vec<(i64, i32)> = Vec::new();
     for one in windows {
         edges.extend(one.ends_ns().map(|end_ns| (end_ns.saturating_sub(one.range_ns), 1)));
@@ -237,7 +245,8 @@ fn leading_count<T>(items: &[T], holds: impl Fn(&T) -> bool) -> usize {
 /// Returns the indexes of the samples that follow a day boundary created by label aggregation, where the gap to the previous sample
 /// matters. Returns `None` unless the timestamps are strictly increasing.
 fn day_cuts(ts_ns: &[i64]) -> Option<Vec<usize>> {
-    // Without an early exit and without comparisons, the compiler can vectorize the loop.
+    // A gap of zero or less sets the sign bit of `distance_bits`. Without an early exit and without
+    // comparisons, the compiler can vectorise the loop.
     let pairs = ts_ns.iter().zip(ts_ns.get(1..)?);
     let (distance_bits, time_bits) = pairs.fold((0, 0), |(distance_bits, time_bits), (one, next)| {
         (distance_bits | next.wrapping_sub(*one).wrapping_sub(1), time_bits | next)
@@ -269,7 +278,8 @@ fn extremes(values: &[f64], pane: Range<usize>) -> [Option<usize>; 2] {
     [least, most].map(|extreme| Some(pane.start + numbers.iter().position(|value| *value == extreme)?))
 }
 
-/// Whether `histogram` has the layout and hint of the one `before`, and only adds observations to it.
+/// Whether `histogram` has the same bucket layout and reset hint as `before`, and only adds observations to
+/// it.
 fn continues(before: &Histogram, histogram: &Histogram) -> bool {
     let has_same_layout = histogram.schema == before.schema
         && histogram.zero_threshold == before.zero_threshold

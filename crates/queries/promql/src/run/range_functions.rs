@@ -65,7 +65,8 @@ impl Evaluator<'_> {
         Ok(Operand::Vector(result))
     }
 
-    /// Evaluates a function of a range vector, and passes each series that has points to `sink`.
+    /// Evaluates a function of a range vector, and passes each series that has points to `sink`. Each series
+    /// first tries the fast path `put_floats`, and otherwise is evaluated window by window.
     ///
     /// # Errors
     /// See [`Evaluator::range_function`].
@@ -161,7 +162,8 @@ impl Evaluator<'_> {
         Ok(())
     }
 
-    /// Adds an info if `increase` extrapolates a counter beyond the end of its short life, as it does with the sum of a job's deltas.
+    /// Adds an info annotation if `increase` extrapolates beyond the end of a short-lived counter, such as
+    /// the sum of a job's deltas.
     fn check_short_counter(
         &self,
         function: Function,
@@ -192,7 +194,8 @@ impl Evaluator<'_> {
 }
 
 impl RangeFunction<'_> {
-    /// Fast path for the most common functions over a series without histograms. Returns false without doing anything for other functions.
+    /// Fast path for the most common functions over a series without histograms. Returns false if it cannot
+    /// evaluate the function for these samples, in which case the caller must use the general path.
     fn put_floats(
         &self,
         windows: MovingWindows<'_>,
@@ -295,6 +298,8 @@ impl RangeFunction<'_> {
         }
     }
 
+    /// Evaluates `deriv` or `predict_linear`, which predicts the value `ahead` seconds after the step. Both
+    /// need at least two floats.
     fn deriv_or_predict(
         &self,
         step: u32,

@@ -1,7 +1,11 @@
 //! Reconstructs the samples that the [`Segment`]s of downsampled and aggregated series represent.
 //!
-//! Functions then see the series like any stored series. Only the samples that [`Pruning`] would keep are created, and an
-//! [`OmittedSamples`] summarizes the others. The work therefore grows with the number of steps, not with the time range.
+//! A segment stands for samples on a straight line between two stored samples. `restore` visits each pair of
+//! adjacent stored samples (`neighbours`), asks `portions` which of the segment's samples each pane needs,
+//! and interpolates those. Functions then see the series like any stored series.
+//!
+//! Only the samples that [`Pruning`] would keep are created, and an [`OmittedSamples`] summarises the others.
+//! The work therefore grows with the number of steps, not with the time range.
 
 use super::pruning::Pruning;
 use super::sample::histogram::Histogram;
@@ -36,7 +40,8 @@ pub(super) struct Restoration {
     window_ns: i64,
 }
 
-/// The indexes of a segment's samples within one pane. The samples between `head` and `tail` are omitted.
+/// The indexes, counted from 1, of a segment's samples within one pane. The samples between `head` and `tail`
+/// are omitted.
 struct Portion {
     head: Range<u32>,
     tail: Range<u32>,
@@ -81,7 +86,8 @@ impl Restoration {
         let may_be_counter = self.reads_counters || labels.get(METRIC_NAME).is_some_and(has_counter_suffix);
         samples.is_sparse =
             self.legacy.zip(samples.floats.first()).is_some_and(|(line, first)| line.covers(first.0));
-        // Histograms come first, because only stored floats interrupt them.
+        // Histograms are restored first, because a stored float between two histograms prevents
+        // interpolation, but a restored float must not.
         self.restore_histograms(samples, segments, lease)?;
         self.restore_floats(samples, segments, may_be_counter, lease)?;
         samples.sort_omitted();
@@ -99,17 +105,23 @@ impl Restoration {
         for (&(start_ns, start), &(end_ns, end), segment) in neighbours(&samples.floats, segments) {
             let segment = segment.or_else(|| self.legacy?.segment(start_ns, end_ns, may_be_counter));
             let Some(segment) = segment.filter(|_| !is_stale(start) && !is_stale(end)) else { continue };
-            // The factor 3 leaves a margin for rounded timestamps and for the irregular intervals at the ends of the segment.
+            // Record the slope if a window may be too short to hold enough samples for a rate. The factor 3
+            // leaves a margin for rounded timestamps and for the irregular intervals at the ends of the
+            // segment.
             if self.reads_counters && self.window_ns < 3 * segment.spacing_ns() && start <= end {
                 restored.lease.grow(2 * size_of::<(Segment, f64)>() as u64)?;
                 samples.segment_rates.push((segment, (end - start) * 1e9 / (end_ns - start_ns) as f64));
             }
             let value = |number| segment.value(number, start, end);
+            // A summary is not enough if its sum could overflow, or if it would hide changes or decreases
+            // that a function needs.
             let overflows = start.is_finite() && (start * f64::from(segment.count)).is_infinite();
             let needs_each = overflows
                 || self.needs(Need::Changes) && start.to_bits() != end.to_bits()
                 || self.needs(Need::Resets) && value(1) < start;
             for portion in self.portions(&segment, needs_each) {
+                // The omitted values lie on a line, so their sum is the mean of the first and the last times
+                // their count.
                 let (first, last) = (portion.head.end, portion.tail.start - 1);
                 let sum = f64::midpoint(value(first), value(last)) * f64::from(portion.omitted_count());
                 restored.add(&segment, portion, sum, 0, |number| Some(value(number)))?;
@@ -129,7 +141,8 @@ impl Restoration {
         let floats = &samples.floats;
         let mut restored = AddedSamples { samples: Vec::new(), omitted: &mut samples.omitted, lease };
         for ((start_ns, start), (end_ns, end), segment) in neighbours(&samples.histograms, segments) {
-            // Without segments, only the histograms that label aggregation has written are connected.
+            // In blocks without segments, only the histograms that label aggregation has written are
+            // interpolated.
             let are_sums = is_on_grid(*start_ns) && is_on_grid(*end_ns);
             let segment =
                 segment.or_else(|| self.legacy.filter(|_| are_sums)?.segment(*start_ns, *end_ns, false));
@@ -159,8 +172,9 @@ impl Restoration {
         self.pruning.as_ref().is_none_or(|pruning| pruning.needs(need))
     }
 
-    /// The samples of `segment` that the windows need, pane by pane. A pane keeps its first and its last sample, which may be the
-    /// stored ones. The extremes are among these, because the line is straight.
+    /// Returns the samples of `segment` that the windows need, pane by pane. A pane keeps its first and its
+    /// last sample, which include its extremes because the line is straight. With `needs_each`, no sample is
+    /// omitted.
     fn portions(&self, segment: &Segment, needs_each: bool) -> impl Iterator<Item = Portion> {
         let TimeRange { start_ns, end_ns } = self.range;
         let whole = self.pruning.is_none().then(|| (start_ns.saturating_sub(1), end_ns.saturating_sub(1)));
@@ -171,6 +185,8 @@ impl Restoration {
         let (needs_each, needs_last_two) = (needs_each || self.needs(Need::All), self.needs(Need::LastTwo));
         panes.chain(whole).filter_map(move |(before_ns, end_ns)| {
             let (first, end) = (segment.count_until(before_ns) + 1, segment.count_until(end_ns) + 1);
+            // If a stored end of the segment lies in this pane, it normally serves as the first or last
+            // sample, and none is created for that side.
             let head_count = u32::from(segment.start_ns <= before_ns);
             let tail_count =
                 if needs_last_two { 2 } else { u32::from(segment.end_ns > end_ns || segment.may_hide_reset) };

@@ -77,7 +77,8 @@ pub struct Samples {
     pub histograms: Vec<(i64, Arc<Histogram>)>,
     /// Whether most samples may have been removed without segments, see [`sparse`].
     pub is_sparse: bool,
-    /// Samples that pruning has left out, each with the time of the sample before them.
+    /// Summaries of the samples that pruning has left out, each with the timestamp of the kept sample that
+    /// precedes them.
     pub omitted: Vec<(i64, OmittedSamples)>,
     /// Segments whose samples are too far apart for the windows of the query, in time order, with their increase per second.
     pub segment_rates: Vec<(Segment, f64)>,
@@ -119,7 +120,7 @@ impl Samples {
         Ok(samples)
     }
 
-    /// Adds samples of any time.
+    /// Appends the floats, histograms and omitted samples of `other`, without sorting them.
     pub fn append(&mut self, mut other: Self) {
         self.floats.append(&mut other.floats);
         self.histograms.append(&mut other.histograms);
@@ -166,9 +167,10 @@ impl Samples {
         }
     }
 
-    /// Finds out for each histogram whether the counter was reset before it, unless its sender said so. The samples must be sorted. Sums
-    /// need these hints: they warn if only some of their counters were reset. The first sample has no known predecessor, so it is assumed
-    /// not to be a reset, which is the common case.
+    /// Sets the reset hint of each histogram whose sender left it unknown, by comparing it with its
+    /// predecessor. The samples must be sorted. Sums need these hints, because they warn if only some of
+    /// their counters were reset. The first sample has no known predecessor, so it is assumed not to be a
+    /// reset, which is the common case.
     pub fn detect_resets(&mut self) {
         if let Some((_, first)) = self.histograms.first_mut()
             && first.hint == ResetHint::Unknown
@@ -246,7 +248,8 @@ impl Samples {
         }
     }
 
-    /// Packs the samples, if they are floats and sorted, and none was removed.
+    /// Packs the floats. Returns `None` if there are none, if they are not sorted, or if the series has
+    /// histograms, has segment rates or is sparse. `omitted` is not packed, so the caller must keep it.
     pub fn pack(&self) -> Option<PackedFloats> {
         if self.is_sparse || !self.segment_rates.is_empty() || !self.histograms.is_empty() {
             return None;
@@ -280,9 +283,10 @@ impl Samples {
         }
     }
 
-    /// Returns the samples in `(before_ns, end_ns]` with its neighbours: the newest sample up to `before_ns` and the oldest
-    /// from `end_ns` on. `extension_ns` is how far these may lie outside, before and after the range. The window is empty
-    /// if all samples are on one side of the range.
+    /// Returns the samples in `(before_ns, end_ns]` together with their neighbours: the newest sample at or
+    /// before `before_ns`, and the oldest at or after `end_ns`. `extension_ns` is the maximum distance of
+    /// these neighbours, before and after the range. The window is empty if all samples are on one side of
+    /// the range.
     pub fn extended_window(&self, before_ns: i64, end_ns: i64, extension_ns: (i64, i64)) -> Window<'_> {
         let window = self.with_neighbours(before_ns, end_ns, extension_ns);
         let (floats, histograms) = (window.floats, window.histograms);
@@ -308,7 +312,8 @@ impl Samples {
         let reachable = self.window(first_ns, last_ns);
         let mut floats = trim_to_neighbours(reachable.floats, before_ns, end_ns);
         let mut histograms = trim_to_neighbours(reachable.histograms, before_ns, end_ns);
-        // There is one neighbour on each side, whether it is a float or a histogram.
+        // Floats and histograms were trimmed separately. If both have a neighbour on the same side, keep only
+        // the closer one.
         if let ([float, later_floats @ ..], [histogram, later_histograms @ ..]) = (floats, histograms)
             && float.0.max(histogram.0) <= before_ns
         {
@@ -367,7 +372,8 @@ impl<'a, T> MovingSlice<'a, T> {
     }
 }
 
-/// Removes all samples but those in `(before_ns, end_ns]`, the last one before them and the first one from `end_ns` on.
+/// Keeps only the samples in `(before_ns, end_ns]`, the last one at or before `before_ns`, and the first one
+/// at or after `end_ns`.
 fn trim_to_neighbours<T>(samples: &[(i64, T)], before_ns: i64, end_ns: i64) -> &[(i64, T)] {
     let from = samples.partition_point(|sample| sample.0 <= before_ns).saturating_sub(1);
     let to = samples.partition_point(|sample| sample.0 < end_ns) + 1;
@@ -427,6 +433,7 @@ impl Window<'_> {
         let (Some((_, first)), Some((_, last))) = (self.omitted.first(), self.omitted.last()) else {
             return 0;
         };
+        // `count_before` is a running total, so the first and the last summary are enough.
         last.count_before.wrapping_sub(first.count_before) as usize + last.count as usize
     }
 

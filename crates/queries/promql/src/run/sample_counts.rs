@@ -1,4 +1,4 @@
-//! Numbers of samples that a query uses, as Prometheus counts them for the parameter `stats`.
+//! Counts the samples that a query uses, in the way that Prometheus reports them for the `stats` parameter.
 
 use super::sample::Window;
 use super::sample::range::FloatWindow;
@@ -54,13 +54,14 @@ impl SampleCounts {
         self.read.append(&mut later.read);
     }
 
-    /// Adds the samples that were omitted from a window. `before_ns` is the end of the window of the step before.
+    /// Counts the samples that pruning omitted from `window`. `before_ns` is the end of the previous step's
+    /// window.
     pub(super) fn add_omitted(&mut self, step: u32, window: &Window<'_>, before_ns: i64) {
         let new = window.omitted.iter().rev().take_while(|omitted| omitted.0 > before_ns);
         self.add(step, window.omitted_count() as u64, new.map(|omitted| u64::from(omitted.1.count)).sum());
     }
 
-    /// Adds the samples that a window holds. `before_ns` is the end of the window of the step before.
+    /// Counts the samples that `window` holds. `before_ns` is the end of the previous step's window.
     pub(super) fn add_window(&mut self, step: u32, window: &Window<'_>, before_ns: i64) {
         let new_floats = window.floats.iter().rev().take_while(|sample| sample.0 > before_ns).count() as u64;
         let histograms = window.histograms.iter().rev().map(|sample| (sample.0, sample.1.sample_count()));

@@ -15,6 +15,7 @@ pub fn scan(text: &str) -> (Option<TokenKind>, usize) {
     }
 }
 
+/// The result of scanning a number. For a malformed number, `len` includes the offending byte.
 struct NumberScan {
     len: usize,
     is_well_formed: bool,
@@ -66,10 +67,10 @@ impl NumberScan {
     }
 }
 
-/// Length of the units of a duration after its first number, such as `h30m` of `1h30m`. The order of units is checked
-/// later.
+/// Returns the length of the part of a duration that follows its first number, such as `h30m` in `1h30m`. The
+/// order of the units is checked later.
 ///
-/// The error is the number of bytes up to the first invalid character.
+/// For a malformed duration, the error holds the number of bytes that were consumed.
 fn units_len(text: &str) -> Result<usize, usize> {
     let bytes = text.as_bytes();
     let mut at = 0;
@@ -79,6 +80,7 @@ fn units_len(text: &str) -> Result<usize, usize> {
             return Err(at);
         }
         at += 1;
+        // Skip the second letter of `ms`.
         at += usize::from(bytes.get(at) == Some(&b's'));
         let digits = bytes[at..].iter().take_while(|c| c.is_ascii_digit()).count();
         if digits == 0 {

@@ -32,6 +32,7 @@ pub fn scan(text: &str, quote: char) -> Result<usize> {
 fn escape_len(text: &str, quote: char) -> Result<usize> {
     let not_terminated = || Error::invalid("escape sequence not terminated");
     let first = text.chars().next().ok_or_else(not_terminated)?;
+    // `before` is the number of letters before the digits, such as the `x` of `\x41`.
     let (before, digits, radix, largest) = match first {
         'a' | 'b' | 'f' | 'n' | 'r' | 't' | 'v' | '\\' => return Ok(1),
         c if c == quote => return Ok(1),

@@ -1,4 +1,4 @@
-//! Durations and duration expressions.
+//! Parses durations and duration expressions, such as `5m` and `max_of(step() * 2, 1m)`.
 
 use super::Parser;
 use crate::ast::{Duration, DurationBinary, DurationChoice, DurationExpr, DurationOp, NumberLiteral};
@@ -9,7 +9,8 @@ use base::Result;
 use query_shared::syntax::pratt;
 use query_shared::syntax::pratt::{Binding, Operators};
 
-/// Grammar of duration expressions for the precedence parser. Operands are expressions with the depths of their trees.
+/// The grammar of duration expressions, for the precedence parser. An operand is an expression paired with
+/// the depth of its tree.
 struct Durations<'p, 't>(&'p mut Parser<'t>);
 
 impl Operators for Durations<'_, '_> {
@@ -153,7 +154,8 @@ impl Parser<'_> {
     }
 }
 
-/// Converts a number literal to milliseconds. Other expressions are evaluated with the query.
+/// Converts a number literal to a fixed duration in milliseconds. Any other expression is computed when the
+/// query runs.
 fn resolve_duration(expr: DurationExpr) -> Duration {
     match &expr {
         DurationExpr::Number(number) => match milliseconds(number.value) {

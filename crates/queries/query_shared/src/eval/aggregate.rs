@@ -78,7 +78,7 @@ fn is_in_group_labels(grouping: &Grouping) -> impl Fn(&[u8], &[u8]) -> bool {
 pub struct GroupIndex<'g> {
     grouping: Option<&'g Grouping>,
     hasher: foldhash::fast::RandomState,
-    /// Hashes of labels, with the position of their group.
+    /// Hash table of each group's label hash and its index in `groups`.
     numbers: HashTable<(u64, usize)>,
     /// Label set of each group, in the order in which the groups were first seen.
     groups: Vec<Labels>,
@@ -211,8 +211,9 @@ impl<T: Copy> Ranking<T> {
     }
 }
 
-/// Keeps the first `k` values of each group in `order`, separately at each step. `values` lists the steps of a series, and `keep` appends
-/// one to its result. Labels decide between equal values, because the order of `series` depends on the steps of a batch.
+/// Keeps the first `k` values of each group in `order`, separately at each step. `values` lists the points of
+/// a series, and `keep` appends a selected point to that series' result. Ties are broken by labels, because
+/// the order of `series` can differ from one batch of steps to the next.
 fn select_first<'s, V, T: Copy, I: Iterator<Item = (u32, T)>>(
     k: impl Fn(u32) -> usize,
     grouping: Option<&Grouping>,
@@ -233,6 +234,8 @@ fn select_first<'s, V, T: Copy, I: Iterator<Item = (u32, T)>>(
                 let ranking = &mut rankings[step as usize];
                 if ranking.bound.is_none_or(|bound| order(value, bound).is_lt()) {
                     ranking.values.push((value, at));
+                    // Sorting only once `2 * k` candidates have accumulated spreads its cost over many
+                    // values.
                     if ranking.values.len() / 2 >= k(step) {
                         ranking.cut(k(step), &order);
                     }

@@ -1,7 +1,10 @@
-//! Divides the steps of a LogQL or PromQL query into batches, and chooses into how many shards series are divided.
+//! Divides the steps of a LogQL or PromQL query into batches, and chooses into how many shards series are
+//! divided.
 //!
-//! A batch reads the windows of its steps, and selects its series anew. Small batches therefore repeat work, and large ones take
-//! memory. The size of a batch is derived from the memory that the previous batch has used.
+//! Each batch selects its series again and reads the windows of its steps, so small batches repeat work and
+//! large ones use more memory. After a batch succeeds, `advance` sizes the next one from the memory that it
+//! used. After a batch runs out of memory, `reduce` first shortens it down to the length of one window, then
+//! adds shards, and only then makes it shorter than a window.
 
 use super::window::Steps;
 use base::ByteBudget;
@@ -79,6 +82,7 @@ impl StepBatches {
     pub fn advance(&mut self, bytes: BatchBytes) -> bool {
         self.done += self.current().count();
         let (steps, held_bytes) = (u64::from(self.steps), (bytes.labels + bytes.points).max(1));
+        // Scale the number of steps by the ratio of the allowed memory to the memory that was used.
         let fitting = (steps * (bytes.labels + self.target_bytes).min(u64::from(u32::MAX)) / held_bytes)
             .min(steps * GROWTH_MAX);
         self.steps = u32::try_from(fitting).unwrap_or(u32::MAX).max(self.window_steps).min(self.steps_max);
@@ -108,6 +112,8 @@ impl StepBatches {
         u64::from(self.window_steps.div_ceil(steps)) * u64::from(shards)
     }
 
+    /// Sets the batch size to `steps`, and prevents it from growing again. Always returns true, for use in a
+    /// chain of `&&`.
     fn limit_steps(&mut self, steps: u32) -> bool {
         (self.steps, self.steps_max) = (steps, steps);
         true

@@ -15,13 +15,17 @@ pub struct SampledInterval {
 }
 
 impl SampledInterval {
-    /// Factor that extrapolates an increase over the sampled interval to the window `(before_ns, end_ns]`.
+    /// Returns the factor that extrapolates an increase over the sampled interval to the window `(before_ns,
+    /// end_ns]`.
     ///
-    /// The increase is extended to an end of the window if the gap there is at most 1.1 times the average distance of
-    /// samples. Otherwise the series probably began or ended within the window, and half a distance is added.
+    /// The increase is extended to an end of the window if the gap there is less than 1.1 times the average
+    /// distance between samples. Otherwise the series probably began or ended within the window, and half
+    /// that distance is added. For example, samples at 10, 25, 40 and 55 s in the window from 0 to 60 s give
+    /// the factor 60 / 45.
     ///
-    /// A counter is not extended beyond the time when it was zero. `zero` is the distance of that time from the first
-    /// sample, as a multiple of the sampled interval; `None` for a gauge, or for a value that does not increase.
+    /// A counter is not extended back beyond the time when it was zero. `zero` is the distance of that time
+    /// from the first sample, as a multiple of the sampled interval; `None` for a gauge, or for a value that
+    /// does not increase.
     #[inline]
     pub fn extrapolation_factor(&self, before_ns: i64, end_ns: i64, zero: Option<f64>) -> f64 {
         self.extrapolation(before_ns, end_ns).factor(zero)
@@ -30,7 +34,8 @@ impl SampledInterval {
     /// The part of [`SampledInterval::extrapolation_factor`] that depends only on times.
     #[inline]
     pub fn extrapolation(&self, before_ns: i64, end_ns: i64) -> Extrapolation {
-        // The window ends at a cut of label aggregation, because the increase beyond the cut belongs to another series.
+        // Do not extrapolate past a day boundary created by label aggregation, because the increase beyond it
+        // belongs to another series.
         let before_ns = if day_border::is_start(self.first_ns) { self.first_ns } else { before_ns };
         let end_ns = if day_border::is_end(self.last_ns) { self.last_ns } else { end_ns };
         let interval = seconds(self.first_ns, self.last_ns);
@@ -83,8 +88,9 @@ pub fn is_continuous(samples: &[(i64, f64)]) -> bool {
     samples.windows(2).all(|pair| pair[1].1 >= pair[0].1 && !is_aggregated_between(pair[0].0, pair[1].0))
 }
 
-/// Increase of a counter from the first to the last of `samples`. A value that is smaller than the one before is a
-/// reset: the counter started again from zero.
+/// Returns the increase of a counter from the first to the last of `samples`. A decrease is a reset to zero,
+/// so the values 5, 8, 2 give 3 + 2 = 5. The change across days that were aggregated into another series is
+/// left out.
 pub fn increase(samples: &[(i64, f64)]) -> f64 {
     let (Some(first), Some(last)) = (samples.first(), samples.last()) else { return 0.0 };
     let corrections = samples.windows(2).filter_map(|pair| {

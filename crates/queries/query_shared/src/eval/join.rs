@@ -1,5 +1,10 @@
-//! Vector matching: joins the series of two vectors by labels, for the binary operators of LogQL and PromQL. Each language defines how an
-//! operator combines two values.
+//! Vector matching: joins the series of two vectors by labels, for the binary operators of LogQL and PromQL.
+//! Each language defines how an operator combines two values.
+//!
+//! A series' *signature* is the part of its labels that must match: under `on (app)`, that of `{app="a",
+//! pod="1"}` is `{app="a"}`. `Join::join_with_fill` indexes the "one" side by signature, looks up each series
+//! of the "many" side, and combines their values at the steps that both have. The "many" side is the left
+//! one, except with `group_right`. The set operators use `retain` instead.
 
 use super::series::{METRIC_NAME, StepSeries, is_metric_label};
 use crate::operators::GroupSide;
@@ -74,8 +79,9 @@ impl MatchingLabels<'_> {
     }
 }
 
-/// Removes points of `series`, depending on whether `others` have a matching series at their step. Points with a match
-/// are kept if `keeps_matches` (`and`), otherwise points without one (`unless`, and the right side of `or`).
+/// Filters the points of `series` by whether `others` has a matching series at the same step. With
+/// `keeps_matches`, the points that have a match are kept (`and`). Otherwise those without one are kept
+/// (`unless`, and the right side of `or`).
 pub fn retain<V, W>(
     matching: MatchingLabels<'_>,
     series: &mut Vec<StepSeries<V>>,
@@ -95,7 +101,7 @@ fn steps_of<V>(series: &[StepSeries<V>]) -> StepSet {
     series.iter().flat_map(|one| &one.points).map(|point| point.0).collect()
 }
 
-/// Steps at which any series with a signature has a value.
+/// Maps each signature to the steps at which any series with that signature has a value.
 fn steps_by_signature<V>(matching: MatchingLabels<'_>, series: &[StepSeries<V>]) -> HashMap<Labels, StepSet> {
     let mut steps: HashMap<Labels, StepSet> = HashMap::new();
     for one in series {
@@ -166,7 +172,8 @@ struct JoinBuilder<'j, V, F> {
     /// Whether the "many" side is the right side.
     is_swapped: bool,
     combine: F,
-    /// Steps that already have a result, by signature, and for grouped matches also by the labels of the result.
+    /// Steps that have already been matched. The key is the signature and, for grouped matches, the labels of
+    /// the result.
     matched_steps: HashMap<(Labels, Option<Labels>), StepSet>,
     results: Vec<StepSeries<V>>,
 }
@@ -272,6 +279,8 @@ impl Join<'_> {
         Ok(positions)
     }
 
+    /// Returns the labels of a result. A grouped match keeps the labels of `many`, and copies the included
+    /// labels from `one`.
     fn result_labels(&self, many: &Labels, one: &Labels) -> Labels {
         let Some((_, included)) = self.group else { return self.matching.result_labels(many) };
         let drops_metric = self.matching.metric_labels == MetricLabelsRule::Drop;
@@ -291,8 +300,8 @@ impl Join<'_> {
 }
 
 impl<V: Clone, F: FnMut(&V, &V) -> Option<V>> JoinBuilder<'_, V, F> {
-    /// Adds the results of one pair of series. `many` and `one` are its labels; `pairs` are the steps with the values
-    /// of the "many" and of the "one" side.
+    /// Adds the results of one pair of series, whose labels are `many` and `one`. Each item of `pairs` is a
+    /// step, the value of the "many" side and the value of the "one" side.
     fn add<'a>(
         &mut self,
         signature: &Labels,
@@ -326,7 +335,8 @@ impl<V: Clone, F: FnMut(&V, &V) -> Option<V>> JoinBuilder<'_, V, F> {
     }
 }
 
-/// Whether each series begins before the other ends. Where pods come and go, most series with equal signatures never coexist.
+/// Whether the step ranges of two series overlap. This is a cheap early test: with pod churn, most series
+/// with equal signatures never coexist.
 fn spans_overlap<V>(a: &[(u32, V)], b: &[(u32, V)]) -> bool {
     match (a, b) {
         ([a_first, ..], [b_first, ..]) => a_first.0 <= b[b.len() - 1].0 && b_first.0 <= a[a.len() - 1].0,

@@ -1,5 +1,5 @@
-//! Sums and means that do not lose the low digits of their values (Kahan summation with Neumaier's improvement), as
-//! Prometheus computes them.
+//! Sums and means that compensate for rounding errors, as Prometheus computes them. The method is Kahan
+//! summation with Neumaier's improvement.
 
 /// A compensated sum. The order of the values affects at most its last digits.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
@@ -79,6 +79,8 @@ impl KahanMean {
         if !self.is_incremental {
             let mut sum = self.sum;
             sum.add(value);
+            // Keep summing unless this value turns a finite sum into an infinite one. In that case, switch to
+            // a running mean.
             if self.count == 0.0 || !sum.value().is_infinite() || self.sum.value().is_infinite() {
                 (self.sum, self.count) = (sum, count);
                 return;
@@ -99,6 +101,7 @@ impl KahanMean {
             sum.value().is_infinite() && self.sum.value().is_finite() && other.sum.value().is_finite();
         let is_incremental = overflows || self.is_incremental || other.is_incremental;
         if is_incremental {
+            // Returns a part's contribution to the combined mean: its sum divided by the total count.
             let share = |mut part: Self| {
                 part.sum.scale(if part.is_incremental { part.count } else { 1.0 } / count);
                 part.sum

@@ -23,8 +23,8 @@ pub fn quantile(q: f64, values: &mut [f64]) -> f64 {
     low * (1.0 - weight) + high * weight
 }
 
-/// Computes the `q` quantile of `values`, which are pairs of a value and its number of occurrences, at least one. They
-/// are reordered. NaN counts as the smallest value.
+/// Computes the `q` quantile of `values`, which are reordered. Each item is a value and its number of
+/// occurrences, which must be at least one. NaN counts as the smallest value.
 pub fn weighted_quantile(q: f64, values: &mut [(f64, u64)]) -> f64 {
     let count: u64 = values.iter().map(|(_, count)| *count).sum();
     if count == 0 || q.is_nan() {
@@ -43,7 +43,9 @@ pub fn weighted_quantile(q: f64, values: &mut [(f64, u64)]) -> f64 {
     low * (1.0 - weight) + high * weight
 }
 
-/// Returns the value at `rank`, counting occurrences, and the value at the next rank (the same if there is none).
+/// Returns the value at the zero-based `rank`, counting occurrences, and the value at the next rank (the same
+/// if there is none). This is a weighted quickselect: each round partitions at the middle entry and continues
+/// in the half that holds the rank.
 fn values_at_rank(mut values: &mut [(f64, u64)], mut rank: u64) -> (f64, f64) {
     // Smallest value above the current slice: it follows the largest value of the slice.
     let mut next_above = None;

@@ -1,8 +1,12 @@
 //! Steps of a query, and the windows that end at them.
 //!
-//! The window of step `t` is `(t - range, t]`. Windows overlap if the range is longer than the step. Time is therefore
-//! cut at every start and end of a window into *panes*: each row is aggregated once, in its pane, and a window is a
-//! sequence of whole panes.
+//! The window of step `t` is `(t - range, t]`. Windows overlap if the range is longer than the step. Time is
+//! therefore cut at every start and end of a window into *panes*: each row is aggregated once, in its pane,
+//! and a window is a sequence of whole panes.
+//!
+//! If the range is a multiple of the step, there is one pane per step. Otherwise there are two. For example,
+//! a step of 60 s and a range of 80 s give panes of 20 s and 40 s in turn. The first window consists of panes
+//! 0 to 2, and the second of panes 2 to 4.
 
 use model::{TimeGrid, TimeRange};
 use std::ops::Range;
@@ -113,7 +117,7 @@ impl Windows {
         self.count
     }
 
-    /// Last nanosecond before the window of `step`, and its last nanosecond.
+    /// Returns the exclusive start and the inclusive end of the window of `step`, in nanoseconds.
     #[inline]
     pub fn bounds(&self, step: u32) -> (i64, i64) {
         let before = self.base_ns + i64::from(step) * self.step_ns;
@@ -132,6 +136,7 @@ impl Windows {
             return Some(step);
         }
         let is_second = within_ns >= self.remainder_ns;
+        // If the range is shorter than the step, the second part of each step is a gap between windows.
         if is_second && self.steps_per_range == 0 {
             return None;
         }
@@ -185,6 +190,7 @@ impl Windows {
                 while panes.get(low)?.0 < window.start {
                     low += 1;
                 }
+                // Skip ahead to the next step at which a pane enters or leaves the window.
                 let entering = panes.get(high).map_or(self.count, |(pane, _)| self.steps(*pane).start);
                 step = entering.min(self.steps(panes[low].0).end).max(first + 1);
                 if low < high {

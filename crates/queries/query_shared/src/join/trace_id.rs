@@ -25,12 +25,12 @@ pub const NAME_PART: &[u8] = b"race";
 /// A regular expression that matches every unnamed trace and span id pair that [`find`] accepts.
 pub const UNNAMED_IDS: &str = r"[-,][0-9a-f]{16}(?:,true|,false)?\]";
 
-/// Minimum number of digits of an id in a text. Jaeger's clients write ids of 16 digits without the zeros at their front.
+/// Minimum number of digits of an id in a text. Jaeger clients omit the leading zeros of their 16-digit ids.
 const DIGITS_MIN: usize = 12;
 
 static NAME_FINDER: LazyLock<Finder<'static>> = LazyLock::new(|| Finder::new(NAME_PART));
 
-/// Parses up to 32 hexadecimal digits.
+/// Parses 1 to 32 hexadecimal digits, padding them with leading zeros.
 #[inline]
 pub fn parse(text: &[u8]) -> Option<TraceId> {
     if let Ok(digits) = text.try_into() {
@@ -45,6 +45,8 @@ pub fn parse(text: &[u8]) -> Option<TraceId> {
 fn parse_whole(digits: &[u8; 32]) -> Option<TraceId> {
     let is_digit = |byte: u8| (byte.wrapping_sub(b'0') < 10) | ((byte | 32).wrapping_sub(b'a') < 6);
     let is_id = digits.iter().fold(true, |is_id, byte| is_id & is_digit(*byte));
+    // The low four bits give 0 to 9 for digits and 1 to 6 for letters. Only letters have bit 6 set, which
+    // adds 9.
     let values = digits.map(|byte| (byte & 15) + 9 * (byte >> 6));
     is_id.then(|| std::array::from_fn(|at| values[2 * at] << 4 | values[2 * at + 1]))
 }
@@ -70,8 +72,9 @@ pub fn find(text: &[u8]) -> Option<TraceId> {
     of_longer_name.or_else(|| find_unnamed(text))
 }
 
-/// Finds the trace id in `[TRACE-SPAN]` of Spring Boot, or in `[app,TRACE,SPAN]` of Spring Cloud Sleuth, which may end with a flag.
-/// A single id without a name is not taken, because it may as well be a checksum.
+/// Finds the trace id in Spring Boot's `[TRACE-SPAN]`, or in Spring Cloud Sleuth's `[app,TRACE,SPAN]`, which
+/// may end with `,true` or `,false`. A single id without a name is ignored, because it could just as well be
+/// a checksum.
 fn find_unnamed(text: &[u8]) -> Option<TraceId> {
     memchr::memchr_iter(b']', text).find_map(|end| {
         let ids = &text[..end];
@@ -100,6 +103,8 @@ pub fn lines_of_spans<'i>(ids: impl IntoIterator<Item = &'i String>) -> Result<R
     lines_with_ids(("span", 16), &SPAN_LABELS, ids)
 }
 
+/// Builds the filter for the ids `given`, which have up to `digits` digits. Each id is searched for in the
+/// text, and compared with the values of `labels`. `kind` is used only in the error message.
 fn lines_with_ids<'i>(
     (kind, digits): (&str, usize),
     labels: &[&str],
@@ -112,6 +117,7 @@ fn lines_with_ids<'i>(
             return Err(Error::invalid(format!("the {kind} id is {text:?}; {rule}")));
         }
         let whole = format!("{text:0>digits$}");
+        // The id without leading zeros, without a leading block of 16 zeros, and fully padded.
         let forms = [whole.trim_start_matches('0'), whole.trim_start_matches("0000000000000000"), &whole];
         let cased = |form: &str| BTreeSet::from([form.to_owned(), form.to_lowercase(), form.to_uppercase()]);
         // Searching for the shortest form also finds the zero-padded forms. But a form with few digits would match unrelated ids.
@@ -123,7 +129,8 @@ fn lines_with_ids<'i>(
     Ok(RecordFilter { text: LineFilter { negated: false, any }, searches_values: false, id_names, ids })
 }
 
-/// The id in the text that follows the word `trace`.
+/// Parses the id in `rest`, the text after the word `trace`, such as `_id=…` or `parent: 00-…`. The usual
+/// lengths of 32 and 16 digits are tried first.
 fn id_after_name(rest: &[u8]) -> Option<TraceId> {
     let value = match rest.strip_prefix(b"parent") {
         Some(rest) => after_separator(rest)?.strip_prefix(b"00-")?,

@@ -1,5 +1,6 @@
-//! The concrete syntax tree of a query: all tokens with their positions, in one form for all three languages. An editor changes a
-//! part of the text with it, and keeps the layout and the comments of the rest.
+//! The concrete syntax tree of a query: all tokens with their positions, in a form shared by LogQL, PromQL
+//! and TraceQL. An editor uses it to change one part of a query while keeping the layout and comments of the
+//! rest.
 //!
 //! Operands and their operators are siblings, so [`super::MAX_NESTING`] bounds the depth.
 

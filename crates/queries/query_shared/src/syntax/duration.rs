@@ -35,6 +35,7 @@ pub fn parse(text: &str) -> Result<i64> {
                 go::quote(text)
             )));
         };
+        // `units_used` is the index of the largest unit that may still follow.
         if at < units_used {
             return Err(invalid());
         }

@@ -1,5 +1,5 @@
-//! Scanner with the rules of the Go package `text/scanner`, which Loki and Tempo use: identifiers, numbers, strings and
-//! comments of Go; any other character is a lexeme of its own.
+//! A scanner that follows the Go package `text/scanner`, which Loki and Tempo use. It recognises Go's
+//! identifiers, numbers, strings and comments. Any other character is a lexeme of its own.
 
 use super::{Position, parse_error};
 use base::{Error, Result};
@@ -65,7 +65,7 @@ impl<'t> Scanner<'t> {
         self.start
     }
 
-    /// The bytes of the last lexeme, and those that were skipped after it.
+    /// Returns the byte range of the last lexeme, including any bytes that were skipped after it.
     pub fn last_bytes(&self) -> std::ops::Range<usize> {
         self.start_byte..self.at
     }
@@ -184,6 +184,7 @@ fn quoted_len(text: &str, quote: char) -> Result<(usize, usize)> {
 /// Length of an escape after its backslash; `None` if it is malformed.
 fn escape_len(text: &str, quote: char) -> Option<usize> {
     let first = text.chars().next()?;
+    // `before` is the number of letters before the digits, such as the `x` of `\x41`.
     let (before, digits, radix) = match first {
         'a' | 'b' | 'f' | 'n' | 'r' | 't' | 'v' | '\\' => return Some(1),
         c if c == quote => return Some(1),

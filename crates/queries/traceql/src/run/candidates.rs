@@ -1,4 +1,9 @@
 //! Candidates of a search: traces with a span that passes a prefilter, newest first.
+//!
+//! `Candidates::next_batch` works through one pass at a time. `read_runs` reads more spans, and queues each
+//! trace by the start of its newest passing span. A trace leaves the queue only once it is newer than the
+//! *bound*, the latest time at which an unread span can start. That keeps the order right without reading the
+//! whole range first.
 
 use super::fetch::{PrefilteredRun, PrefilteredRuns, SHORT_JOB_SPANS, SpanFetcher, SpanRun};
 use super::needed_columns::NeededColumns;
@@ -46,8 +51,8 @@ pub(super) struct Candidates<'a> {
 }
 
 impl<'a> Candidates<'a> {
-    /// Selects the traces of one pass after the other, each trace once. `limit_hint` is the number of traces after which the caller
-    /// will probably stop.
+    /// Creates an iterator that runs `passes` in order and returns each trace once. `limit_hint` is the
+    /// number of traces after which the caller will probably stop.
     pub fn new(fetcher: &'a SpanFetcher<'a>, passes: Vec<Pass>, limit_hint: Option<usize>) -> Self {
         let passes = passes.into_iter().filter(|(range, _)| range.start_ns < range.end_ns).collect();
         Self {
@@ -129,7 +134,8 @@ impl<'a> Candidates<'a> {
         self.add(newest)
     }
 
-    /// Adds traces, each with the start of a span, unless they were returned already.
+    /// Queues traces, each given with the start time of one of its spans. Traces that were already returned
+    /// are ignored.
     pub fn add(&mut self, newest: Vec<(i64, TraceId)>) -> Result<()> {
         let known = self.count();
         self.queue.push(newest);
@@ -162,7 +168,8 @@ pub(super) fn growing_slices(range: TimeRange) -> Vec<TimeRange> {
 #[derive(Default)]
 struct NewestSpans {
     found: Vec<(i64, TraceId)>,
-    /// The number of the last run that had each trace, indexed by the trace's number in that run's columns.
+    /// For each index in a run's dictionary of trace ids, the number of the last run that used it. Comparing
+    /// with `run` detects a repeated trace without clearing the list between runs.
     last_runs: Vec<usize>,
     /// Number of the current run, starting at 1.
     run: usize,
@@ -190,11 +197,12 @@ impl NewestSpans {
 struct CandidateQueue {
     /// Start of the newest known span of each candidate; [`RETURNED`] for those that left the queue.
     newest_ns: HashMap<TraceId, i64>,
-    /// Candidates that were not returned yet. Older entries of a candidate are ignored.
+    /// Candidates that have not been returned yet. A trace is pushed again when a newer span is found, and
+    /// its outdated entries are skipped when they are popped.
     waiting: BinaryHeap<(i64, Reverse<TraceId>)>,
 }
 
-/// Mark of candidates that left the queue.
+/// Marks a candidate that has been returned. No start time is later, so the candidate is never queued again.
 const RETURNED: i64 = i64::MAX;
 
 impl CandidateQueue {
@@ -211,8 +219,8 @@ impl CandidateQueue {
         }
     }
 
-    /// Moves candidates to `batch` until it has `count`, newest first. Those not newer than `bound_ns` stay, as spans that are
-    /// still to be read may give newer candidates.
+    /// Moves candidates to `batch`, newest first, until it holds `count`. Candidates at or before `bound_ns`
+    /// stay queued, because unread spans may still yield newer candidates.
     fn pop_into(&mut self, batch: &mut Vec<TraceId>, bound_ns: Option<i64>, count: usize) {
         while batch.len() < count
             && let Some((start_ns, Reverse(id))) = self.waiting.peek().copied()

@@ -26,7 +26,8 @@ use traceql_syntax::prefilter::{self, Prefilter};
 /// Names of tags in each scope.
 pub type TagNames = Vec<(TagScope, Vec<String>)>;
 
-/// Maximum number of names of one scope in the result. One more is collected, which shows that there are too many.
+/// Maximum number of names per scope in the result. One extra name is collected, to detect that the limit was
+/// exceeded.
 const NAMES_MAX: usize = 10_000;
 
 /// Estimated memory of a decoded origin for each byte of its labels.
@@ -164,6 +165,7 @@ impl TraceEngine {
             let condition = span_condition(&request.query);
             if condition.is_none() && can_be_in_streams(field) {
                 let (origins, _lease) = origins(&fetcher, request.range).await?;
+                // These values depend only on the origin, so the field is evaluated on a dummy span.
                 let any_span = SpanColumns { starts_ns: Arc::new(vec![0]), ..SpanColumns::default() };
                 for origin in origins {
                     if !values.add_field(field, &origin, &any_span, &[0]) {
@@ -197,12 +199,13 @@ impl TraceEngine {
     }
 }
 
-/// Condition on single spans in an unfinished query; `None` if all spans fulfil it.
+/// Extracts the per-span condition from a possibly unfinished query. Returns `None` if all spans qualify.
 fn span_condition(query: &str) -> Option<FieldExpr> {
     prefilter::span_local_part(&lenient::condition(query)?)
 }
 
-/// The values of a field that are listed without reading spans; `None` for other fields.
+/// Returns the fixed list of values of a field that is listed without reading spans, or `None` for any other
+/// field.
 fn keywords(field: &Field) -> Option<Vec<&'static str>> {
     match field {
         Field::Intrinsic(Intrinsic::Status) => Some(Status::ALL.iter().map(|status| status.text()).collect()),
@@ -374,6 +377,8 @@ impl BoundedTagValues {
             _ => None,
         };
         let mut known_texts = HashSet::new();
+        // Skip rows whose value must equal that of an earlier row, because they have the same form or
+        // attribute text.
         let mut is_new = |row: usize| match decisive {
             Decisive::Span => {
                 own_attribute.is_none_or(|name| known_texts.insert(columns.attributes.get(row, name)))

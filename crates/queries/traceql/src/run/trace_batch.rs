@@ -1,6 +1,9 @@
-//! Spans of several traces, grouped by trace.
+//! The spans of several traces, grouped by trace.
 //!
-//! A span may have been sent several times, for example when it began and when it ended. Only the last version counts.
+//! A span may have been sent several times, for example when it began and when it ended. Only the last
+//! version counts. `TraceBatch::new` groups the spans with a counting sort (`positions_by_trace`), then sorts
+//! each trace by time and drops the earlier versions (`sort_versions`). The spans stay in their runs, and the
+//! batch stores only their positions.
 
 use super::fetch::{SHORT_JOB_SPANS, SpanRun};
 use super::pipeline::OriginSpan;
@@ -116,9 +119,10 @@ impl TraceBatch {
         })
     }
 
-    /// Returns the traces that may have earlier spans, among the `ids` for which the batch was read. The
-    /// first list has the traces that lack a parent or all their spans. The second has the other traces in
-    /// which a span starts before `start_ns`.
+    /// Returns the traces that may have earlier spans than those in the batch. `ids` are the traces for which
+    /// the batch was read, in the same order. The first list holds the traces that have no spans, or have a
+    /// span whose parent is missing. The second holds the other traces in which a span starts before
+    /// `start_ns`.
     pub fn traces_with_a_past(&self, ids: &[TraceId], start_ns: i64) -> (Vec<TraceId>, Vec<TraceId>) {
         let (mut orphaned, mut early, mut span_ids) = (Vec::new(), Vec::new(), HashSet::new());
         let mut traces = self.traces.iter().peekable();
@@ -210,7 +214,9 @@ fn positions_by_trace(ids: &[TraceId], runs: &[SpanRun]) -> (Vec<SpanPosition>, 
     let traces: HashMap<&TraceId, u32> = ids.iter().zip(0u32..).collect();
     let mut found: Vec<(u32, SpanPosition)> = Vec::new();
     let mut lengths = vec![0usize; ids.len()];
-    // Runs of the same page are neighbours and share their columns.
+    // Runs of the same page are adjacent and share their columns. For the current columns, `known` maps each
+    // dictionary entry to its trace's index in `ids`: `UNKNOWN` until it is looked up, and `OTHER` if it is
+    // not in `ids`.
     let mut known: (*const SpanColumns, Vec<u32>) = (std::ptr::null(), Vec::new());
     for (run, at) in runs.iter().zip(0u32..) {
         let columns = &run.spans.columns;
@@ -230,7 +236,8 @@ fn positions_by_trace(ids: &[TraceId], runs: &[SpanRun]) -> (Vec<SpanPosition>, 
             }
         }
     }
-    // Counting sort: the ends are first the starts of the groups, and move as spans are inserted.
+    // Counting sort: turn each length into the start of its group. Each insertion advances it, so that it
+    // finishes as the group's end.
     let mut sum = 0;
     for length in &mut lengths {
         sum += std::mem::replace(length, sum);
@@ -267,6 +274,7 @@ fn sort_versions(positions: &[SpanPosition], runs: &[SpanRun], keys: &mut Vec<Sp
         let first = |key: &SpanKey| (key.start_ns, key.id, key.kind, key.stream);
         let is_version = first(next) == first(last);
         if is_version {
+            // `dedup_by` keeps `last`, so swap the later version into its place.
             std::mem::swap(next, last);
         }
         is_version
@@ -300,7 +308,8 @@ fn remove_earlier_versions(runs: &[SpanRun], keys: &mut Vec<SpanKey>) {
     }
     keys.retain(|key| {
         let last = last_end_ns.get_mut(&key.identity());
-        // Taking the end time out of the map removes any further versions that end at the same time.
+        // Taking the end time out of the map ensures that only one version is kept if several end at the same
+        // time.
         last.is_some_and(|last| last.take_if(|last| *last == end_ns(key)).is_some())
     });
 }

@@ -1,4 +1,4 @@
-//! Expressions over a single span, inside of braces.
+//! Parses and type-checks the expressions inside braces, which apply to a single span.
 
 use super::{Parser, negated};
 use crate::ast::{Comparison, Field, FieldBinary, FieldExpr, FieldOp, Intrinsic, Literal, Match, Scope};
@@ -27,7 +27,8 @@ pub struct TypedExpr {
 /// Grammar of expressions over a span for the precedence parser.
 struct FieldExpressions<'p, 't>(&'p mut Parser<'t>);
 
-/// Operator with the form of its operands.
+/// A binary operator. Regular expression matches are separate, because their right operand is not an
+/// expression.
 #[derive(Clone, Copy)]
 enum Op {
     Field(FieldOp),

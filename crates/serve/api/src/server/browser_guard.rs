@@ -76,7 +76,7 @@ pub async fn refuse_other_sites(allowed: &BrowserRules, mut request: Request, ne
         }
         let origin = allowed.origins.origin(request.headers()).filter(|_| *request.method() == Method::POST);
         if let Some(origin) = origin.cloned() {
-            // The other site must bring a token, and cannot borrow the session of its visitor.
+            // Ignore the visitor's session, so that the other site needs a token of its own.
             request.extensions_mut().remove::<Entrance>();
             let mut response = next.run(request).await;
             cors::allow(response.headers_mut(), &origin);
@@ -113,12 +113,14 @@ async fn answer_query(origin: HeaderValue, mut request: Request, next: Next) -> 
     };
     let headers = response.headers_mut();
     headers.insert(header::ACCESS_CONTROL_ALLOW_ORIGIN, origin);
-    // Some answers say only in a header that they are incomplete.
+    // Some responses report that they are incomplete only in a header, so the page must be able to read all
+    // headers.
     headers.insert(header::ACCESS_CONTROL_EXPOSE_HEADERS, HeaderValue::from_static("*"));
     headers.append(header::VARY, HeaderValue::from_static("origin"));
     response
 }
 
+/// Rejects a cross-site request that changes state or opens a websocket, and then checks the host.
 fn check(request: &Request, allowed: &BrowserRules) -> base::Result<()> {
     let headers = request.headers();
     let is_read = matches!(*request.method(), Method::GET | Method::HEAD | Method::OPTIONS);
@@ -131,6 +133,8 @@ fn check(request: &Request, allowed: &BrowserRules) -> base::Result<()> {
     check_host(request, allowed)
 }
 
+/// Guards against DNS rebinding: a browser that connects over the loopback interface must use a host name
+/// that is known to mean this server.
 fn check_host(request: &Request, allowed: &BrowserRules) -> base::Result<()> {
     let headers = request.headers();
     let host = cors::host(request.uri(), headers);
@@ -156,7 +160,8 @@ fn is_from_browser(headers: &HeaderMap) -> bool {
         || text(headers, "user-agent").is_some_and(|agent| agent.starts_with("Mozilla/"))
 }
 
-/// Whether `host` can only mean this host: an address or `localhost`, or a name that the operator allowed.
+/// Whether `host`, which may have a port, is safe from DNS rebinding: it is empty, an IP address, `localhost`
+/// or a subdomain of it, or a name that the operator allowed.
 fn is_local_host(host: &str, allowed: &BrowserRules) -> bool {
     let name = match host.strip_prefix('[') {
         Some(address) => address.split(']').next().unwrap_or(""),

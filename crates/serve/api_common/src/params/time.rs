@@ -81,6 +81,7 @@ pub fn duration_ns(text: &str) -> base::Result<i64> {
         };
         let sum = number.checked_mul(units[at].1).and_then(|ns| total_ns.checked_add(ns));
         total_ns = sum.ok_or_else(|| Error::invalid("duration out of range"))?;
+        // Only smaller units may follow.
         units = &units[at + 1..];
     }
     Ok(total_ns)

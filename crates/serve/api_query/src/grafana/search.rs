@@ -37,6 +37,7 @@ pub(crate) fn page(params: &Params) -> HttpResult<Range<usize>> {
     Ok(start..start.saturating_add(length))
 }
 
+/// Formats an entry as a hit of Grafana's `/api/search`.
 fn described(kind: Kind, entry: &Entry, folder: Option<&Entry>) -> Value {
     let (uid, summary) = (entry.uid(), &entry.summary);
     let slug = slug(&summary.title);
@@ -140,6 +141,7 @@ fn matching(
     // Starring is not supported, so no dashboard is starred.
     let wants_starred = params.get("starred") == "true";
     let fits = |entry: &Entry| {
+        // Grafana identifies the top level by the uid `general` and the id 0.
         let folder = if entry.summary.folder.is_empty() { "general" } else { &entry.summary.folder };
         !wants_starred
             && entry.summary.title.to_lowercase().contains(&wanted)

@@ -5,7 +5,7 @@ use api_common::error::{HttpError, HttpResult};
 use api_common::params::Params;
 use dashboards::{Entry, Json};
 
-/// Labels by which a client asks for the versions of one object, and for deleted objects.
+/// Labels with which a client requests the version history of one object, or the deleted objects.
 const HISTORY_LABEL: &str = "grafana.app/get-history";
 const TRASH_LABEL: &str = "grafana.app/get-trash";
 
@@ -62,6 +62,7 @@ impl Requirement {
     }
 }
 
+/// Parses the selector in the parameter `name`. Commas separate its requirements, except within parentheses.
 fn requirements(params: &Params, name: &str) -> HttpResult<Vec<Requirement>> {
     let mut is_in_list = false;
     let parts = params.get(name).split(|c: char| {
@@ -86,7 +87,7 @@ fn requirements(params: &Params, name: &str) -> HttpResult<Vec<Requirement>> {
 pub struct Selector {
     labels: Vec<Requirement>,
     fields: Vec<Requirement>,
-    /// Whether the list has the versions of the one object that the fields name.
+    /// Whether the client requests the versions of the single object that the field selector names.
     pub is_history: bool,
 }
 

@@ -1,4 +1,9 @@
-//! Measures the time between the samples of the slowest series of a selector. `docs/internals/design/queries.md#the-rate-window` has the reasons.
+//! Measures the sample interval of the most sparsely sampled series that a selector matches.
+//! `docs/internals/design/queries.md#the-rate-window` has the reasons.
+//!
+//! `probes` uses the index to pick a few short time ranges, in the runs with the longest mean interval.
+//! `longest_interval_ns` reads the samples in each range and takes the largest per-series median. `measure`
+//! stops as soon as the next probe is unlikely to find a longer interval.
 
 use base::unit::{DAY_NS, MINUTE_NS, SECOND_NS};
 use base::{ErrorKind, Result};
@@ -26,18 +31,20 @@ const SAMPLES_MAX: usize = 8;
 /// Approximate memory of a series in a probe.
 const SERIES_BYTES: u64 = 448;
 
-/// Returns the interval in nanoseconds, rounded to seconds; 0 if no series has two samples.
+/// Returns the interval in nanoseconds, rounded to whole seconds, or 0 if no series has two samples.
 ///
-/// The index has the mean interval of each run, which gaps lengthen and exemplars shorten. So it only says where to probe.
+/// The index gives only the mean interval of each run, which gaps lengthen and exemplars shorten. It is
+/// therefore used only to decide where to probe.
 ///
 /// # Errors
-/// Errors of the store and of the memory.
+/// Errors of the store and of the memory budget.
 pub async fn measure(store: &dyn Select, mut selection: Selection) -> Result<i64> {
     let TimeRange { start_ns, end_ns } = selection.range;
     selection.range.start_ns = start_ns.max(end_ns.saturating_sub(LISTED_NS));
     let mut probes = match store.streams(selection.stream_query()).await {
         Ok(streams) => probes(&streams, selection.range),
-        // Queries read long ranges in batches, so they can succeed where the list of all their series is too large.
+        // The series list is too large, so probe only the end of the range. The query itself may still
+        // succeed, because it reads long ranges in batches.
         Err(error) if error.kind() == ErrorKind::Limit => vec![Probe::ending_at(end_ns, 0)],
         Err(error) => return Err(error),
     }
@@ -61,7 +68,8 @@ impl Probe {
         Self { range: TimeRange::new(end_ns.saturating_sub(PROBE_NS), end_ns), mean_ns }
     }
 
-    /// Whether the index promises a clearly longer interval than the one that was measured.
+    /// Whether the probe is worth reading: nothing has been measured yet, or its mean interval exceeds
+    /// `interval_ns` by more than a quarter.
     fn may_exceed(&self, interval_ns: i64) -> bool {
         interval_ns == 0 || self.mean_ns > interval_ns.saturating_add(interval_ns / 4)
     }
@@ -99,8 +107,8 @@ struct StoredSample {
     spacing_ns: Option<i64>,
 }
 
-/// Returns the largest median sample interval among the series. The median ignores a missed scrape, and the final export of a program that
-/// exits.
+/// Returns the largest median sample interval among the series. Using the median discounts outliers, such as
+/// a missed scrape or the final export of a program that exits.
 async fn longest_interval_ns(store: &dyn Select, selection: Selection) -> Result<i64> {
     let mut lease = selection.budget.lease(0)?;
     let mut runs =

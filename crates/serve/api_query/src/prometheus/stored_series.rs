@@ -23,7 +23,8 @@ pub struct StoredSeries {
 }
 
 impl StoredSeries {
-    /// Sorts samples by time. Of several values at one time the greatest is kept, as in queries.
+    /// Sorts the samples by time and removes duplicates. If several floats share a timestamp, the greatest is
+    /// kept. If several histograms do, the first is kept.
     pub fn sort(&mut self) {
         self.floats.sort_by(|a, b| a.0.cmp(&b.0).then(b.1.total_cmp(&a.1)));
         self.floats.dedup_by_key(|sample| sample.0);

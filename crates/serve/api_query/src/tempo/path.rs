@@ -24,8 +24,8 @@ pub fn trace_id(text: &str) -> HttpResult<TraceId> {
     number.map(u128::to_be_bytes).ok_or_else(error)
 }
 
-/// Parses the tag in a path that ends with `{name}/{*values}`. Grafana does not escape the slashes of a name, so `values` begins with
-/// the part of the name after its first slash.
+/// Parses the tag in a path that ends with `{name}/{*values}`. Grafana does not escape slashes in a tag name,
+/// so the name may continue in `values`: for the tag `.a/b`, `name` is `.a` and `values` is `b/values`.
 ///
 /// # Errors
 /// 404 if the path does not end with `/values`.
@@ -34,8 +34,8 @@ pub fn tag(name: &str, values: &str) -> HttpResult<Field> {
     format!("{name}/{values}").strip_suffix("/values").map(field).ok_or_else(not_found)
 }
 
-/// Parses the name of a tag: an attribute with a scope (`span.a`, `.a`), an intrinsic field, or the name of an attribute in
-/// any scope. Clients escape names twice, and the router has resolved only the escapes of the path.
+/// Parses the name of a tag: an attribute with a scope (`span.a`, `.a`), an intrinsic field, or the name of
+/// an attribute in any scope. Clients percent-encode names twice, and the router has decoded only one layer.
 fn field(name: &str) -> Field {
     let name = percent_decoded(name);
     for scope in Scope::ALL {
@@ -43,6 +43,7 @@ fn field(name: &str) -> Field {
             return Field::Attribute(Attribute { scope: *scope, name: unquoted(name) });
         }
     }
+    // The TraceQL parser decides whether the name is an intrinsic, such as `duration` or `span:name`.
     let is_word = |c: char| c.is_ascii_alphanumeric() || c == ':';
     if name.chars().all(is_word)
         && let Ok(query) = traceql::parse(&format!("{{ {name} != nil }}"))

@@ -1,4 +1,4 @@
-//! `/trefoil/api/v1/findings`: the diagnosis of a range.
+//! `/trefoil/api/v1/findings`: the automatic diagnosis of a time range.
 
 mod saved;
 
@@ -26,8 +26,8 @@ use std::sync::Arc;
 /// Longest name of a service, environment or namespace, and longest search text, in bytes.
 const FILTER_BYTES_MAX: usize = 2048;
 
-/// The general limitations of the diagnosis. They are kept out of the notes, because a note means that this particular diagnosis lacked
-/// something.
+/// The general limitations of the diagnosis. They are kept out of the notes, because a note reports something
+/// that this particular diagnosis lacked.
 const LIMITS: &str = "The diagnosis is experimental. Findings are estimates from a comparison with earlier data, and weak \
     signs can be misjudged. A new log line without a level or words of failure is found for about two hours. A rarely \
     used service may have to be ten times slower to count as an incident. Without measured requests, a growing cache \
@@ -107,7 +107,7 @@ fn finding_json(mut finding: Finding, known: &Services) -> serde_json::Result<Va
     Ok(value)
 }
 
-/// Returns the ranked findings, and the figures of services.
+/// Returns the ranked findings and the statistics of each service.
 pub async fn findings(request: QueryRequest) -> HttpResult {
     let range = request.params.forward_range(request.now_ns)?;
     let service = filter(&request, "service")?;
@@ -122,7 +122,8 @@ pub async fn findings(request: QueryRequest) -> HttpResult {
     request.json_with_warnings(json_text(&answer)?)
 }
 
-/// The parameter `name`; empty without one.
+/// Returns the parameter `name`, or an empty string if it is missing. Rejects a value longer than
+/// `FILTER_BYTES_MAX`.
 pub(super) fn filter(request: &QueryRequest, name: &str) -> HttpResult<String> {
     let value = request.params.get(name);
     if value.len() > FILTER_BYTES_MAX {
@@ -133,7 +134,8 @@ pub(super) fn filter(request: &QueryRequest, name: &str) -> HttpResult<String> {
     Ok(value.to_owned())
 }
 
-/// The part of `range` that the limits allow and that has passed. The future has no data, which would look like an outage.
+/// Clips `range` to the past and to the query limits. The future is excluded because its lack of data would
+/// look like an outage.
 pub(super) fn past_part(request: &QueryRequest, range: TimeRange) -> HttpResult<TimeRange> {
     let range = TimeRange::new(range.start_ns.max(0), range.end_ns.min(request.now_ns));
     if range.end_ns <= range.start_ns {
@@ -154,7 +156,7 @@ fn change_lookup(request: &QueryRequest) -> Option<ChangeLookup> {
     }))
 }
 
-/// Reads with the permissions and the limits of `request`.
+/// Returns a reader with the permissions and limits of `request`.
 pub(super) fn reader(request: &QueryRequest) -> HttpResult<Reader> {
     let (tenants, lookup) = (request.tenants.all().to_vec(), change_lookup(request));
     Ok(Reader {
@@ -199,7 +201,7 @@ pub(super) async fn diagnose(request: &QueryRequest, range: TimeRange) -> HttpRe
     Ok(answer)
 }
 
-/// A new diagnosis, and an estimate of its bytes in memory.
+/// Computes a diagnosis without the cache. Returns it with an estimate of its memory in bytes.
 async fn answer_of(reader: &Reader, subject: &Request) -> base::Result<(Answer, usize)> {
     let Diagnosis { report, environments, namespaces, services: known } = reader.diagnose(subject).await?;
     let chart_values: usize = report.findings.iter().map(|finding| finding.chart.values.len()).sum();
@@ -221,7 +223,8 @@ async fn answer_of(reader: &Reader, subject: &Request) -> base::Result<(Answer, 
     Ok((answer, 3 * text_bytes + chart_values * size_of::<Value>()))
 }
 
-/// Whether `service`, a name or a display name, is the cause of `finding`, a candidate or affected. A finding about the whole system concerns every service.
+/// Whether `service`, a name or a display name, is the cause of `finding`, one of its candidate causes, or
+/// affected by it. A finding about the whole system concerns every service.
 pub(super) fn concerns(finding: &Value, service: &str) -> bool {
     let is_among = |names: &Value| {
         let lists = |field: &str| {

@@ -1,5 +1,11 @@
-//! Streams that a selector would match, but that did not occur in the time range. For example, an alert on `requests_total{code="500"}`
-//! waits for such a stream. The preview synthesizes its labels, so that the rules can be applied to them.
+//! Streams that a selector would match, but that did not occur in the time range. For example, an alert on
+//! `requests_total{code="500"}` waits for such a stream. The preview synthesises its labels, so that the
+//! rules can be applied to them.
+//!
+//! `streams` splits the matchers into *fixed* ones, such as the metric name, and *changing* ones, such as
+//! `code`. `siblings` finds stored streams that match only the fixed ones, such as
+//! `requests_total{code="200", pod="a"}`. `values` picks a value that satisfies each matcher, and `adapted`
+//! substitutes it, giving `requests_total{code="500", pod="a"}`.
 
 use super::selectors::Selector;
 use crate::trial::Trial;
@@ -54,6 +60,7 @@ pub fn streams(selector: &Selector, trial: &Trial, has_streams: bool) -> Result<
     let sources = Vec::from_iter(
         selector.matchers.iter().filter(|one| names_source(&one.name) && !one.matches_empty()),
     );
+    // If no matcher identifies the source, only a log level label is assumed to change.
     let may_change = |matcher: &&Matcher| {
         if sources.is_empty() {
             LEVEL_LABELS.contains(&matcher.name.as_str())
@@ -65,7 +72,8 @@ pub fn streams(selector: &Selector, trial: &Trial, has_streams: bool) -> Result<
     let mut starts = siblings(trial, &fixed, &changing)?;
     if starts.is_empty() && !has_streams {
         starts.push(Labels::default());
-        // The rules may select only streams of this source that did not occur either.
+        // The rules may select only streams that did not occur either. If they match on one of the same
+        // source labels, also start from a stream that they would select.
         let is_shared = |source: &&Matcher| trial.rule_matchers.iter().any(|one| one.name == source.name);
         if trial.streams.is_empty() && sources.iter().any(is_shared) {
             let mut selected = LabelsBuilder::default();
@@ -86,13 +94,15 @@ pub fn streams(selector: &Selector, trial: &Trial, has_streams: bool) -> Result<
     Ok(found)
 }
 
+/// Whether a client could push a stream with `labels`, so that ingest rules would apply to it.
 fn can_be_pushed(trial: &Trial, labels: &Labels) -> bool {
     let is_named =
         !trial.signal.has_series() || labels.get(METRIC_NAME).is_some_and(|name| !is_span_metric(name));
     is_named && !labels.is_empty() && (trial.is_pushed)(labels)
 }
 
-/// Returns streams that match `fixed`, but not `changing`. Those that the rules change come first.
+/// Returns stored streams that match all of `fixed`, but not all of `changing`. Streams that the rules drop
+/// or relabel come first.
 fn siblings(trial: &Trial, fixed: &[&Matcher], changing: &[&Matcher]) -> Result<Vec<Labels>> {
     let mut found = Vec::new();
     for (labels, fate) in trial.streams.iter().take_while(|_| !changing.is_empty()) {
@@ -137,7 +147,8 @@ fn values<'a>(matchers: &'a [Matcher], preferred: &[Matcher]) -> Vec<(&'a str, S
     BTreeSet::from_iter(matchers.iter().map(|one| one.name.as_str())).into_iter().filter_map(value).collect()
 }
 
-/// Returns some short texts that a regular expression is likely to match.
+/// Returns some short texts that a regular expression is likely to match. For example, `5..|429` gives `500`
+/// and `429`.
 fn examples(hir: &Hir) -> Vec<String> {
     let texts = match hir.kind() {
         HirKind::Empty | HirKind::Look(_) | HirKind::Class(Class::Bytes(_)) => vec![String::new()],

@@ -1,6 +1,9 @@
 //! Compares the data that one selector finds before and after the rules.
 //!
-//! Streams are compared first, regardless of their rows, because an alert on a line that has not occurred yet still needs its stream.
+//! `compare` first compares stream labels (`add_stream`), regardless of the rows, because an alert on a log
+//! line that has not occurred yet still needs its stream. It then runs the query's row filter on the sampled
+//! rows before and after the rules (`add_rows`). If neither shows an effect, `compare_awaited` checks the
+//! streams that the selector could match in the future.
 
 use super::selectors::{RowFilter, Selector, check_metric_is_known};
 use super::{awaited, spans};
@@ -31,7 +34,7 @@ pub struct Finding {
     pub labels: BTreeSet<String>,
     /// Whether the selector no longer matches anything in the trial's streams.
     pub ends: bool,
-    /// Whether the query names none of `labels`, and needs them because it needs all labels.
+    /// Whether the query names none of `labels`, but depends on them because it uses all labels.
     is_implied: bool,
     /// Whether the effect is on streams that did not occur in the time range.
     is_awaited: bool,
@@ -79,10 +82,13 @@ impl LabelChanges {
     }
 }
 
+/// The differences between the data that a selector finds before and after the rules.
 #[derive(Default)]
 struct Difference {
     labels: LabelChanges,
-    /// Changes of the stream labels by which LogQL groups. The lines may still have them as metadata or as parsed fields.
+    /// Changes to stream labels that a LogQL query needs but does not match on. The lines may still have
+    /// these labels as metadata or parsed fields, so the changes count only if no rows are available to check
+    /// that.
     unconfirmed: LabelChanges,
     loses: bool,
     gains: bool,
@@ -148,6 +154,8 @@ fn matches(selector: &Selector, labels: LabelsRef<'_>) -> bool {
 }
 
 impl Difference {
+    /// Returns the worst effect, or `None` if there is no difference. `ends` means that the selector no
+    /// longer finds anything.
     fn finding(self, selector: &Selector, ends: bool) -> Option<Finding> {
         let Self { labels: LabelChanges { removed, changed }, loses, gains, .. } = self;
         let (effect, labels) = match () {
@@ -167,7 +175,8 @@ impl Difference {
         self.labels.changed.append(&mut self.unconfirmed.changed);
     }
 
-    /// Compares the stream `before` with the streams to which its rows go.
+    /// Compares the stream `before` with the `outputs` to which its rows go, and records in `finds` whether
+    /// the selector matches them.
     fn add_stream(
         &mut self,
         selector: &Selector,
@@ -205,7 +214,8 @@ impl Difference {
         }
     }
 
-    /// Compares the rows that the rules change. The result's `before` tells only about the chunks with such rows.
+    /// Compares the rows that the rules change. The result's `before` covers only the chunks that have such
+    /// rows.
     fn add_rows(&mut self, selector: &Selector, trial: &Trial) -> Result<Finds> {
         let (mut scratch, mut finds) = (Scratch::default(), Finds::default());
         for chunk in trial.changed.by_rank.values() {
@@ -228,6 +238,8 @@ impl Difference {
         Ok(finds)
     }
 
+    /// Compares the label values of matching rows. A named label counts as removed if more rows lack it, and
+    /// as changed if it has a new value.
     fn add_values(&mut self, selector: &Selector, before: &Rows, after: &Rows) {
         for (at, name) in selector.needs.named.iter().enumerate() {
             let lacking = |rows: &Rows| rows.values.iter().filter(|row| row[at].is_none()).count();
@@ -239,7 +251,8 @@ impl Difference {
             }
         }
         after.implied.difference(&before.implied).for_each(|(name, _)| self.labels.add(name, false));
-        // A label that only dropped rows had is not removed.
+        // If rows were dropped, a missing label may have belonged only to them, so it does not count as
+        // removed.
         if after.values.len() == before.values.len() {
             let kept: HashSet<_> = after.implied.iter().map(|(name, _)| name).collect();
             let lost = before.implied.iter().filter(|(name, _)| !kept.contains(name));

@@ -1,4 +1,9 @@
-//! Parses queries that have variables. A variable in a string can have any value. Elsewhere it gets a value with which the query parses.
+//! Parses queries that contain dashboard variables.
+//!
+//! A variable inside a string can have any value, so it is replaced by `UNKNOWN`. Elsewhere its role is not
+//! known, so `selectors` tries combinations of substitutes until the query parses: the current value, a name,
+//! a duration, a number and the empty text. For example, `rate(x{job="$job"}[$range])` becomes
+//! `rate(x{job="any__variable"}[5m])`.
 
 use super::Query;
 use super::needs::Needs;
@@ -18,7 +23,8 @@ const ATTEMPTS_MAX: usize = 125;
 const VALUE_BYTES_MAX: usize = 256;
 const QUERY_BYTES_MAX: usize = 64 << 10;
 
-/// The selectors of `query`. A text that is valid in several languages counts as a query of `signal`.
+/// Returns the selectors of `query`. If its language is unknown, the languages are tried in an order that
+/// depends on `signal`.
 pub(super) fn selectors(query: &Query, signal: Signal) -> Result<Vec<Selector>> {
     let languages = match (query.language, signal) {
         (Some(language), _) => vec![language],
@@ -58,7 +64,11 @@ fn parse(language: Language, text: &str, result: &Needs) -> Result<Vec<Selector>
     Ok(selectors)
 }
 
-/// Substitutes the variables using value combination number `attempt`. Returns `None` if there are fewer combinations.
+/// Substitutes the variables using value combination number `attempt`. Returns `None` if there are fewer
+/// combinations.
+///
+/// `attempt` is read as a number in base 5, with one digit for each distinct variable that needs a guess. If
+/// a remainder is left at the end, all combinations have been tried.
 fn substitute(mut rest: &str, values: &BTreeMap<String, String>, mut attempt: usize) -> Option<String> {
     let (mut out, mut chosen) = (String::new(), BTreeMap::new());
     let (mut quote, mut is_escaped) = (None, false);
@@ -66,6 +76,7 @@ fn substitute(mut rest: &str, values: &BTreeMap<String, String>, mut attempt: us
         if let Some((name, after)) = variable(rest).filter(|_| !is_escaped) {
             let value = match quote {
                 Some(_) => UNKNOWN,
+                // Built-in variables such as `$__range_s` and `$__interval_ms` are numbers.
                 None if name.starts_with("__") && name.ends_with('s') => "1",
                 None if out.ends_with('[') && after.starts_with([']', ':']) => "5m",
                 None => *chosen.entry(name).or_insert_with(|| {
@@ -80,6 +91,7 @@ fn substitute(mut rest: &str, values: &BTreeMap<String, String>, mut attempt: us
             rest = after;
             continue;
         }
+        // `quote` is the character that ends the current string or comment.
         quote = match (quote, next) {
             (None, '"' | '\'' | '`') => Some(next),
             (None, '#') => Some('\n'),

@@ -1,4 +1,8 @@
-//! Reads and summarizes numeric series from LogQL, PromQL and TraceQL responses.
+//! Reads and summarises numeric series from LogQL, PromQL and TraceQL responses.
+//!
+//! `read` converts the response formats into `Series`. `Series::json` then reduces each series to its last
+//! value, min, max and mean, and the means of twelve equal parts of the range. Values that are not finite are
+//! left out of these numbers and listed separately.
 
 use super::traces::attributes;
 use super::{fields, integer_of, items, labels, number_of, rounded, second_text};
@@ -31,7 +35,8 @@ pub struct Steps {
 }
 
 impl Steps {
-    /// Counts the steps in `part`, which are the multiples of the step and the end of the range.
+    /// Counts the evaluation times in `part`. A query is evaluated at every multiple of the step within the
+    /// range, and at the end of the range.
     fn count_in(self, part: TimeRange) -> usize {
         let steps_before = |ts_ns: i64| (ts_ns - 1).div_euclid(self.step_seconds * SECOND_NS);
         let multiples = steps_before(part.end_ns.min(self.range.end_ns)) - steps_before(part.start_ns);
@@ -64,6 +69,7 @@ pub fn read(answer: &Value) -> Vec<Series> {
         let ts_ms = (number_of(&pair[0])? * 1e3).round() as i64;
         Some((ts_ms.saturating_mul(MS_NS), value))
     };
+    // PromQL and LogQL results are in `data.result`. A scalar is wrapped as one series without labels.
     let result = &answer["data"]["result"];
     let scalar = (answer["data"]["resultType"] == "scalar").then(|| json!([{"metric": {}, "value": result}]));
     let of_samples = items(scalar.as_ref().unwrap_or(result)).iter().map(|series| {
@@ -73,13 +79,14 @@ pub fn read(answer: &Value) -> Vec<Series> {
         points.sort_by_key(|point| point.0);
         Series { id: series["metric"].to_string(), labels: labels(fields(&series["metric"])), points }
     });
+    // TraceQL results are in `series`.
     let of_spans = items(&answer["series"]).iter().map(|series| {
         let point = |sample: &Value| {
             // Protobuf's JSON leaves zeros out.
             let value = sample.get("value").map_or(Some(0.0), float_of)?;
             Some((integer_of(&sample["timestampMs"]).saturating_mul(MS_NS), value))
         };
-        // The series of an instant query is its own sample, without a time.
+        // In the response to an instant query, the series object itself holds the value, and has no time.
         let samples = series.get("samples").map_or(std::slice::from_ref(series), items);
         let points = samples.iter().filter_map(point).collect();
         Series { id: series["labels"].to_string(), labels: attributes(&series["labels"]), points }
@@ -114,6 +121,8 @@ impl Series {
         self.mean_of_parts(steps, 0, VALUES)
     }
 
+    /// Returns the mean of the finite values in the parts `from..to`. If `steps.is_absent_zero`, steps
+    /// without a point count as zeros.
     fn mean_of_parts(&self, steps: Steps, from: i64, to: i64) -> Option<f64> {
         let part = steps.parts(from, to);
         let is_inside = |ts_ns: i64| (from == 0 || ts_ns >= part.start_ns) && ts_ns < part.end_ns;
@@ -142,6 +151,7 @@ impl Series {
         self.points.iter().map(|point| point.1.abs()).fold(0.0, f64::max)
     }
 
+    /// Summarises the series in the form that `schema` describes.
     pub fn json(&self, steps: Steps) -> Value {
         let has_zeros = steps.is_absent_zero && self.points.len() < steps.count_in(steps.parts(0, VALUES));
         let zero = has_zeros.then_some(0.0);

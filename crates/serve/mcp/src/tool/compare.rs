@@ -1,4 +1,8 @@
-//! `compare`: what differs between two ranges, or between two queries.
+//! The `compare` tool, which finds the differences between two time ranges or two queries.
+//!
+//! Log and trace queries are compared by the distribution of each field's values (`compare_fields`), and
+//! metric queries by the mean of each series (`compare_series`). In every pair, index 0 is the query and
+//! index 1 is the baseline.
 
 use super::ask::finds_traces;
 use super::{Fields, Tool};
@@ -12,10 +16,10 @@ use model::time::rfc3339;
 use serde_json::{Map, Value, json};
 use std::collections::BTreeMap;
 
-/// Values of a field that are shown.
+/// Maximum number of values shown per field.
 const VALUES_MAX: usize = 4;
 
-/// Difference of a field below which it is left out.
+/// Fields that differ by less than this, on a scale from 0 to 1, are left out.
 const DIFFERENCE_MIN: f64 = 0.05;
 
 pub const TOOL: Tool = Tool {
@@ -65,6 +69,8 @@ type Side<'a> = (&'a str, TimeRange);
 
 async fn run(call: &Call<'_>) -> ToolResult {
     let (query, language, range) = (call.text("query"), call.language()?, call.range()?);
+    // By default, the same query is compared with the preceding range, and a `baseline` query is evaluated
+    // over the same range.
     let (other, offset_ns) = match call.text("baseline") {
         "" => (query, range.length_ns()),
         other => (other, 0),
@@ -100,6 +106,7 @@ async fn compare_fields(
     let rows = [0, 1].map(|side| integer_of(&answer["rows"][side]));
     let field = |field: &Value| {
         let difference = number_of(&field["differs"]).filter(|difference| *difference >= DIFFERENCE_MIN)?;
+        // Each value is an array: `[text, count in the query, count in the baseline]`.
         let share =
             |value: &Value, side: usize| integer_of(&value[side + 1]) as f64 / rows[side].max(1) as f64;
         let change = |value: &Value| (share(value, 0) - share(value, 1)).abs();
@@ -126,6 +133,7 @@ async fn compare_fields(
 }
 
 async fn compare_series(call: &Call<'_>, language: Language, sides: [Side<'_>; 2]) -> ToolResult {
+    // Maps the id of a series to its labels and its mean on each side.
     let mut means = BTreeMap::<String, (Map<String, Value>, [Option<f64>; 2])>::new();
     let mut answers = Vec::new();
     for (query, range) in sides {

@@ -1,4 +1,10 @@
-//! `evidence`: what is known about an alert, or about a service that fails.
+//! The `evidence` tool, which explains why an alert fired or why a service fails. `run` works in these steps:
+//!
+//! - `alerts` collects the active alerts, and the past ones if a name is given. Past alerts come from the
+//!   `ALERTS` metric (`past_alerts`), and their annotations from the alert history (`add_history`,
+//!   `resolve_evidence`).
+//! - The service is taken from the arguments, or else from the labels of an alert (`service_of`).
+//! - `of_service` fetches the finding, errors, failed traces and deployment of that service.
 
 use super::overview::{active_alerts, alert_fields, alert_json};
 use super::{Fields, Tool, ask, errors, findings, namesakes, search};
@@ -20,10 +26,12 @@ const ERRORS_MAX: usize = 5;
 const TRACES_MAX: usize = 3;
 const EVIDENCE_CHARS_MAX: usize = 1200;
 
-/// Field in which a past alert has its line of the history until the evidence is read.
+/// Temporary field of a past alert. It holds the alert's history entry until `resolve_evidence` fetches the
+/// evidence.
 const HISTORY_LINE: &str = "historyLine";
 
-/// Time before an alert in which its failure probably began: rules look at the last minutes.
+/// The search for evidence starts this long before an alert began. Rules evaluate the last few minutes, so
+/// the failure probably began earlier than the alert.
 const EARLIER_NS: i64 = 2 * MINUTE_NS;
 
 /// Alert labels that name a service, most reliable first.
@@ -77,6 +85,8 @@ async fn run(call: &Call<'_>) -> ToolResult {
     let (chosen, chosen_place) = (resolved.name.as_str(), &resolved.place);
     let mut alerts = alerts(call, name, range).await?;
     alerts.retain(|alert| !namesakes::place_of(&alert["labels"]).contradicts(chosen_place));
+    // Keep the alerts of the requested service, or of any service if none was requested. An alert without a
+    // service is kept only if it was requested by name.
     alerts.retain(|alert| match service_of(alert) {
         Some(service) => chosen.is_empty() || service == chosen,
         None => !name.is_empty(),
@@ -97,6 +107,7 @@ async fn run(call: &Call<'_>) -> ToolResult {
         call.note("the alert names no service; give one to see its errors");
         return Ok(json!({"alerts": alerts}));
     };
+    // If an alert was requested by name, examine the period in which it fired instead of the whole range.
     let time = |field: &str| parse_rfc3339(text_of(&first.filter(|_| !name.is_empty())?[field])).ok();
     let end_ns = time("until").unwrap_or(range.end_ns);
     let start_ns =
@@ -114,7 +125,7 @@ async fn run(call: &Call<'_>) -> ToolResult {
 
 fn service_of(alert: &Value) -> Option<&str> {
     let value = SERVICE_LABELS.iter().find_map(|label| alert["labels"][label].as_str())?;
-    // The job of OpenTelemetry's metrics begins with the namespace.
+    // For OpenTelemetry metrics, `job` has the form `namespace/service`.
     if alert["labels"]["job"] == value { value.rsplit('/').next() } else { Some(value) }
 }
 
@@ -131,6 +142,7 @@ async fn alerts(call: &Call<'_>, name: &str, range: TimeRange) -> ToolResult<Vec
         return Ok(alerts);
     }
     let past = past_alerts(call, name, range).await;
+    // If there are active alerts to show, the past ones are optional, and most errors become a note.
     let mut past = if alerts.is_empty() { past? } else { call.part("past alerts", past)? };
     let firing = alerts.iter().filter(|alert| alert["state"] == "firing");
     let firing: HashSet<String> = firing.map(|alert| alert["labels"].to_string()).collect();
@@ -154,6 +166,7 @@ async fn past_alerts(call: &Call<'_>, name: &str, range: TimeRange) -> ToolResul
     let alert = |series: &Value| {
         let times = items(&series["values"]).iter().filter_map(|pair| number_of(&pair[0]));
         let times: Vec<i64> = times.map(|seconds| seconds as i64).collect();
+        // A gap of more than one step separates two periods of firing.
         let last = times.chunk_by(|a, b| b - a <= step + 1).last()?;
         let (since_ns, until_ns) = (last.first()? * SECOND_NS, last.last()? * SECOND_NS);
         let has_ended = until_ns + (step + 1) * SECOND_NS < range.end_ns;
@@ -173,7 +186,8 @@ async fn past_alerts(call: &Call<'_>, name: &str, range: TimeRange) -> ToolResul
     Ok(alerts)
 }
 
-/// Adds to `alerts` what the newest line about each in the history of alerts says.
+/// Copies `summary` and `evidence` into each of `alerts` from its newest entries in the alert history. If an
+/// entry refers to evidence that must be fetched, a shortened entry is stored in the field `HISTORY_LINE`.
 async fn add_history(call: &Call<'_>, name: &str, range: TimeRange, alerts: &mut [Value]) -> ToolResult<()> {
     let query = format!(
         "{{job={}}} |= {}",
@@ -181,6 +195,7 @@ async fn add_history(call: &Call<'_>, name: &str, range: TimeRange, alerts: &mut
         GoQuoted(&Value::from(name).to_string())
     );
     let answer = call.get_in("/loki/api/v1/query_range", range, &[("query", query)]).await?;
+    // Go from oldest to newest, so that newer entries overwrite older ones.
     for line in answer::lines::newest_first(&answer["data"]["result"]).iter().rev() {
         let stored: Value = serde_json::from_str(line.text).unwrap_or_default();
         let past = with_evidence(&stored);
@@ -229,7 +244,8 @@ fn with_evidence(alert: &Value) -> Value {
     short
 }
 
-/// Returns the evidence about `service`. `place` counts only if several services have that name.
+/// Returns the evidence about `service`. `place`, its namespace and environment, is used only if several
+/// services have that name.
 async fn of_service(call: &Call<'_>, service: &str, place: Place, range: TimeRange) -> ToolResult {
     let mut params = vec![("service", service.to_owned())];
     let mut found = call.get_in("/trefoil/api/v1/evidence", range, &params).await?;

@@ -1,4 +1,7 @@
-//! `trace`: the spans of one trace, and its log lines.
+//! The `trace` tool, which shows the spans of one trace and its log lines.
+//!
+//! `spans` flattens the OTLP response, `tree` orders the spans depth-first, and `shown_spans` chooses those
+//! that fit into the limit. `lines_of` then searches for log lines with the trace id.
 
 use super::{Fields, Tool};
 use crate::answer::traces::attributes;
@@ -109,7 +112,7 @@ impl Span<'_> {
     }
 }
 
-/// An id in hexadecimal digits. Tempo's API writes it in Base64.
+/// Converts an id from Base64, which Tempo's API uses, to hexadecimal.
 fn hex_id(id: &str) -> Option<String> {
     base64::engine::general_purpose::STANDARD.decode(id).ok().map(|bytes| base::hex::encode(&bytes))
 }
@@ -144,7 +147,7 @@ async fn run(call: &Call<'_>) -> ToolResult {
     Ok(json!({"start": time_text(start_ns), "durationMs": duration, "spans": shown, "lines": lines}))
 }
 
-/// The spans of a trace in OTLP's JSON, by their start.
+/// Extracts the spans from a trace in OTLP JSON, sorted by start time.
 fn spans(trace: &Value) -> Vec<Span<'_>> {
     let mut spans = Vec::new();
     for resource in items(&trace["resourceSpans"]) {
@@ -177,6 +180,7 @@ fn tree<'a>(spans: &'a [Span<'a>]) -> Vec<(usize, &'a Span<'a>)> {
         }
     }
     let (mut ordered, mut is_listed) = (Vec::new(), vec![false; spans.len()]);
+    // Spans in a cycle cannot be reached from a root, so every span is also tried as a root afterwards.
     for root in roots.into_iter().chain(0..spans.len()) {
         let mut waiting = vec![(0, root)];
         while let Some((depth, at)) = waiting.pop() {
@@ -190,9 +194,12 @@ fn tree<'a>(spans: &'a [Span<'a>]) -> Vec<(usize, &'a Span<'a>)> {
     ordered
 }
 
-/// Chooses at most `limit` spans of `tree`, each with its ancestors: first those in which a failure began, then other failed ones,
-/// then the slowest. A failed span is shown even if its ancestors do not fit.
+/// Chooses at most `limit` spans of `tree`, each with its ancestors. Origins of failures (failed spans
+/// without a failed descendant) come first, then other failed spans, then the slowest. A failed span is shown
+/// even if its ancestors do not fit.
 fn shown_spans(tree: &[(usize, &Span<'_>)], limit: usize, trace_start_ns: i64) -> Vec<Value> {
+    // Recover the index of each span's parent from the depths. `path` holds the ancestors of the current
+    // span.
     let (mut parents, mut path) = (Vec::<Option<usize>>::new(), Vec::<usize>::new());
     for (at, (depth, _)) in tree.iter().enumerate() {
         path.truncate(*depth);
@@ -201,6 +208,7 @@ fn shown_spans(tree: &[(usize, &Span<'_>)], limit: usize, trace_start_ns: i64) -
     }
     let has_failed: Vec<bool> = tree.iter().map(|(_, span)| span.has_failed()).collect();
     let mut has_failure_below = vec![false; tree.len()];
+    // Children follow their parents, so one backward pass propagates failures up to the roots.
     for (at, parent) in parents.iter().enumerate().rev() {
         if let Some(parent) = parent.filter(|_| has_failed[at] || has_failure_below[at]) {
             has_failure_below[parent] = true;
@@ -212,7 +220,8 @@ fn shown_spans(tree: &[(usize, &Span<'_>)], limit: usize, trace_start_ns: i64) -
         let span = tree[at].1;
         Reverse((is_origin(at), has_failed[at], span.end_ns.saturating_sub(span.start_ns)))
     });
-    // The ancestors of one deep failure must not crowd out all other failures.
+    // Give up to half of the limit to origins first, so that the ancestors of one deep failure cannot crowd
+    // out all other failures.
     let mut shown: BTreeSet<usize> =
         order.iter().copied().filter(|at| is_origin(*at)).take(limit.div_ceil(2)).collect();
     for at in order {

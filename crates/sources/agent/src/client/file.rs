@@ -62,6 +62,8 @@ impl FileExporter {
         Ok(Self { config: config.clone(), format: OtlpFormat { transport, compression }, directory_mode })
     }
 
+    /// Encodes a request as one record of the file. Uncompressed JSON ends with a newline. All other formats
+    /// are prefixed with their length in four big-endian bytes.
     fn record(&self, request: &Request<'_>) -> Result<Vec<u8>> {
         let body = self.format.encode(request.signal(), request.otlp())?;
         Ok(match (self.format.transport, self.format.compression) {
@@ -70,7 +72,8 @@ impl FileExporter {
         })
     }
 
-    /// Opens the file, and returns its length. Devices such as `/dev/stdout` have none.
+    /// Opens the file, and returns it with its length. The length is `None` for devices such as
+    /// `/dev/stdout`.
     fn open(&self) -> io::Result<(File, Option<u64>)> {
         let path = Path::new(&self.config.path);
         if let Some(directory) =
@@ -83,11 +86,13 @@ impl FileExporter {
         Ok((file, metadata.is_file().then_some(metadata.len())))
     }
 
-    /// Moves `records` to the disk. After an error, those that were not written remain.
+    /// Appends `records` to the file, rotating it as needed, and syncs it. Each record is removed from
+    /// `records` once it is written, so a retry continues with the rest.
     fn write(&self, records: &mut VecDeque<Vec<u8>>, clock: &Clock) -> io::Result<()> {
         let lock = FILES.lock().entry(self.config.path.clone()).or_default().clone();
         let mut was_opened = lock.lock();
         let (mut file, mut length) = self.open()?;
+        // Without `append` and rotation, the file is emptied the first time that this process opens it.
         if !*was_opened && !self.config.append && self.config.rotation.is_none() && length.is_some() {
             file.set_len(0)?;
             length = Some(0);
@@ -136,6 +141,7 @@ fn rotate(path: &Path, rotation: &FileRotationConfig, clock: &Clock) -> io::Resu
         fs::read_dir(path.with_file_name("."))?.flatten().filter_map(dated).collect();
     backups.sort_unstable();
     let unconfirmed = SignedDuration::from_nanos(clock.unconfirmed_ns());
+    // Backups are visited newest first, so `at` is the number of newer backups.
     for (at, (time, backup)) in backups.iter().rev().enumerate() {
         let is_old = rotation.max_days > 0
             && (now.duration_since(*time) - unconfirmed).as_hours() / 24 >= i64::from(rotation.max_days);

@@ -1,4 +1,8 @@
 //! Series names and labels for OTLP metrics, as the Collector's and Alloy's exporters build them.
+//!
+//! `Naming::metric_name` builds the name. Labels are built in two steps: `common_labels` computes those of
+//! the resource and scope once, and `point_labels` combines them with the attributes of each point.
+//! `target_labels` builds the labels of `target_info`.
 
 use base::{Error, Result};
 use otel_processors::data::attribute;
@@ -15,7 +19,7 @@ use wire::series::{MetricMetadata, Series, SeriesVisitor};
 /// Resource attributes that make up `job` and `instance`.
 const IDENTIFYING: [&[u8]; 3] = [b"service.namespace", b"service.name", b"service.instance.id"];
 
-/// Values by the names of labels.
+/// Label values, keyed by label name.
 pub type LabelMap<'a> = BTreeMap<Cow<'a, str>, Cow<'a, str>>;
 
 /// Exporter whose rules apply. They differ in underscores, in the labels of scopes, and in which of two labels wins.
@@ -116,6 +120,8 @@ impl SeriesVisitor for NameVisitor {
 impl Naming {
     /// The name of a metric with namespace, unit and type; `None` if it has no letter or digit.
     pub fn metric_name(&self, metric: &Metric<'_>) -> Option<String> {
+        // The shared translation is run on a copy of the metric without points. The copy keeps only what
+        // affects the name: the name itself, the unit and the type.
         let data = match &metric.data {
             MetricData::Gauge(_) => MetricData::Gauge(Vec::new()),
             MetricData::Sum(Sum { is_monotonic: true, .. }) => {
@@ -133,7 +139,7 @@ impl Naming {
         let mut visitor = NameVisitor(None);
         to_series(&alone(empty), &options, &mut visitor).ok()?;
         let name = visitor.0?;
-        // Behind a namespace, a leading digit needs no underscore.
+        // The translation puts an underscore before a leading digit, which is not needed after a namespace.
         let is_padded = !self.namespace.is_empty() && metric.name.first().is_some_and(u8::is_ascii_digit);
         Some(self.in_namespace(if is_padded { name.trim_start_matches('_') } else { &name }))
     }
@@ -146,6 +152,12 @@ impl Naming {
         }
     }
 
+    /// Converts an attribute key into a valid label name.
+    ///
+    /// - Every character other than an ASCII letter or digit becomes `_`. `RemoteWrite` collapses repeated
+    ///   underscores, except in keys of the form `__name__`.
+    /// - An empty name or a leading digit gets the prefix `key_`: `2xx` becomes `key_2xx`.
+    /// - A single leading underscore gets the prefix `key`, except with `Scrape`: `_id` becomes `key_id`.
     fn label_name<'a>(&self, key: &'a [u8]) -> Cow<'a, str> {
         let key = String::from_utf8_lossy(key);
         let is_plain = key.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_');
@@ -209,6 +221,7 @@ impl Naming {
         let own = resource.iter().filter(|pair| keeps_identifying || !IDENTIFYING.contains(&&*pair.key));
         // Both exporters of the Collector keep repeated underscores here.
         let scrape = || Self { conventions: Conventions::Scrape, ..self.clone() };
+        // Later layers override earlier ones.
         let layers = match self.conventions {
             Conventions::Alloy => [self.constants(), identity(resource), self.labels(own)],
             Conventions::RemoteWrite => [self.constants(), scrape().labels(own), identity(resource)],

@@ -1,5 +1,5 @@
 //! Periodic status reports, from which a Trefoil server lists its agents. The response to a report may
-//! request detail.
+//! request *detail*: data, such as debug logs, that otherwise stays on the agent's host.
 
 use super::{Client, OutboxPart, start_of};
 use crate::hostname::hostname;
@@ -45,6 +45,7 @@ impl Client {
         }
         let mut takes_reports = false;
         loop {
+            // Whether this client sends the full report that puts the agent on the server's list.
             let is_listed =
                 self.part == OutboxPart::Lines || self.facts.has_no_log_client.load(Ordering::Relaxed);
             if (!is_listed && !asks_for_detail) || self.locate(&self.config.tenant_id).await.is_err() {
@@ -56,7 +57,8 @@ impl Client {
             let own = if is_listed { self.agent_report(interval) } else { only_detail() };
             let status = self.send_report(&self.config.tenant_id, own).await;
             takes_reports |= status.is_some_and(|status| status.is_success());
-            // A proxy may answer 404 while a server that takes reports is down.
+            // A 404 or 405 means that the server has no report endpoint only if no report has ever succeeded,
+            // because a proxy may answer 404 while the server is down.
             let is_unknown = !takes_reports
                 && matches!(status, Some(StatusCode::NOT_FOUND | StatusCode::METHOD_NOT_ALLOWED));
             if is_unknown && asks_for_detail {

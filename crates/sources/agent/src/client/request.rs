@@ -23,7 +23,7 @@ pub struct Request<'r> {
     tenant: String,
     /// Time at which the oldest lines entered the outbox, in Unix nanoseconds; 0 if it is unknown.
     received_ns: i64,
-    /// Whether the server is asked to take lines of any age.
+    /// Whether the server is asked to accept lines of any age.
     pub is_backfill: bool,
     body: Body<'r>,
 }
@@ -37,6 +37,7 @@ enum Body<'r> {
 /// Builds the requests for one `part` of `records`: one request with the log lines of each tenant, batches of
 /// OTLP logs, and other requests unchanged. Content for other servers is left out.
 pub fn requests<'r>(records: &'r [Record], config: &ClientConfig, part: OutboxPart) -> Vec<Request<'r>> {
+    // Maps each tenant to the time at which its first batch was received, and to its rows by stream.
     let mut tenants: IndexMap<String, (i64, IndexMap<Labels, Vec<RowRef<'r>>>)> = IndexMap::new();
     let mut others = Vec::new();
     let names = buffer_names(config);
@@ -115,9 +116,9 @@ fn join_logs(requests: Vec<Request<'_>>, bytes_max: usize) -> Vec<Request<'_>> {
     joined
 }
 
-/// Whether the server in `config` gets requests of `protocol`.
+/// Whether requests of `protocol` are sent to the server in `config`.
 pub fn is_wanted(protocol: Protocol, config: &ClientConfig) -> bool {
-    // A server for OTLP alone has no remote write.
+    // A server that only accepts OTLP has no remote write endpoint.
     if protocol == Protocol::RemoteWrite && !config.takes_remote_write() {
         return false;
     }
@@ -132,8 +133,8 @@ pub fn is_wanted(protocol: Protocol, config: &ClientConfig) -> bool {
     config.signals.is_empty() || config.signals.iter().any(|name| name == signal)
 }
 
-/// Returns `labels` plus the client's external labels that they lack. Servers reject streams without any
-/// label.
+/// Returns `labels` plus the client's external labels that they lack. An empty result becomes `job="agent"`,
+/// because servers reject streams without labels.
 fn with_external_labels(labels: LabelsRef<'_>, external: &TextMap) -> Labels {
     if external.0.is_empty() && !labels.is_empty() {
         return labels.to_owned();
@@ -150,6 +151,7 @@ fn with_external_labels(labels: LabelsRef<'_>, external: &TextMap) -> Labels {
     builder.build()
 }
 
+/// Iterates over the values of the protobuf field `number` in `message`, up to the first decoding error.
 fn fields(message: &[u8], number: u32) -> impl Iterator<Item = FieldValue<'_>> {
     let mut reader = FieldReader::new(message, "logs");
     std::iter::from_fn(move || reader.next_field().ok().flatten())
@@ -161,7 +163,8 @@ fn messages(message: &[u8], number: u32) -> impl Iterator<Item = &[u8]> {
     fields(message, number).filter_map(|value| value.bytes("logs").ok())
 }
 
-/// Time of an encoded log record, or else the time at which it was observed. Without either, it is never old.
+/// Returns `time_unix_nano` (field 1) of an encoded log record, or else `observed_time_unix_nano` (field 11).
+/// Without either, it returns `i64::MAX`, so that the record never counts as old.
 fn time_of(record: &[u8]) -> i64 {
     let time = fields(record, 1).chain(fields(record, 11)).find_map(|value| match value {
         FieldValue::Fixed64(ns) if ns != 0 => i64::try_from(ns).ok(),
@@ -194,7 +197,7 @@ impl<'r> Request<'r> {
         }
     }
 
-    /// Whether some lines are so old that a server may reject them for it.
+    /// Whether some lines are so old that a server may reject them.
     pub fn has_old_lines(&self, now_ns: i64) -> bool {
         self.times().any(|ts_ns| ts_ns < now_ns.saturating_sub(OLD_NS))
     }
@@ -221,6 +224,7 @@ impl<'r> Request<'r> {
             Body::Signal(request) if request.protocol == Protocol::OtlpLogs => &request.body,
             _ => &[],
         };
+        // The field numbers lead through `resource_logs` and `scope_logs` to `log_records`.
         messages(body, 1).flat_map(|resource| messages(resource, 2)).flat_map(|scope| messages(scope, 2))
     }
 
@@ -262,7 +266,8 @@ impl<'r> Request<'r> {
         }
     }
 
-    /// Size of a request that is encoded already; 0 for lines, which `batchsize` limits.
+    /// Returns the size of a request that is already encoded. It is 0 for lines, whose size `batchsize`
+    /// limits.
     pub fn encoded_bytes(&self) -> usize {
         match &self.body {
             Body::Lines(_) => 0,
@@ -304,7 +309,7 @@ impl<'r> Request<'r> {
         }
     }
 
-    /// Whether the request is one of OTLP. Lines are encoded for `protocol`.
+    /// Whether the request is sent as OTLP. For lines, this depends on `protocol`.
     pub fn is_otlp(&self, protocol: LineProtocol) -> bool {
         match &self.body {
             Body::Lines(_) => protocol == LineProtocol::Otlp,
@@ -312,14 +317,14 @@ impl<'r> Request<'r> {
         }
     }
 
-    /// Whether the request is one of remote write.
+    /// Whether this is a remote write request.
     pub fn is_remote_write(&self) -> bool {
         matches!(&self.body, Body::Signal(request) if request.protocol == Protocol::RemoteWrite)
     }
 
-    /// Headers that lines or OTLP need.
+    /// Returns the HTTP headers for a Loki push or an OTLP request.
     pub fn headers(&self, protocol: LineProtocol, format: OtlpFormat) -> Vec<(&'static str, &'static str)> {
-        // The push API of Loki has snappy without a header.
+        // Loki's push API expects snappy compression without a `Content-Encoding` header.
         if self.is_otlp(protocol) {
             format.headers()
         } else {

@@ -1,4 +1,4 @@
-//! Sends the log records of entries into the graph, as requests of OTLP.
+//! Encodes the log records attached to entries as OTLP requests, and sends them into the graph.
 
 use super::{Graph, Output};
 use crate::entry::Entry;
@@ -39,9 +39,9 @@ impl Graph {
         entries.retain(|entry| entry.record.is_none());
     }
 
-    /// Splits `route` in two, each with whether it gets the source's labels. Only the OTLP endpoints of Loki
-    /// and Trefoil get them, because users query labels such as `job` there. Processors and other servers
-    /// must not.
+    /// Splits `route` in two, and pairs each part with a flag that says whether it gets the source's labels.
+    /// Only the OTLP endpoints of Loki and Trefoil get the labels, because users query labels such as `job`
+    /// there. Processors and other servers must not get them.
     fn divide_by_labels(&self, route: Route) -> [(Route, bool); 2] {
         let Route { servers, nodes } = route;
         let chosen =
@@ -85,6 +85,8 @@ fn item(entry: &mut Entry, has_labels: bool) -> Option<Item<'_>> {
     Some((record, Some(entry.labels.build())))
 }
 
+/// Encodes `items` as an OTLP logs request. Consecutive records with the same resource and labels share a
+/// `ResourceLogs`, and within it those with the same scope name share a `ScopeLogs`.
 fn encode(items: &[Item<'_>]) -> Vec<u8> {
     let mut out = Vec::with_capacity(RECORD_BYTES * items.len());
     let groups = items.chunk_by(|(one, labels), (next, others)| {
@@ -100,6 +102,7 @@ fn encode(items: &[Item<'_>]) -> Vec<u8> {
                     scope.iter().for_each(|(record, _)| put_message(out, 2, |out| record.encode(out)));
                 });
             }
+            // Field 3 is `schema_url`. It marks the resource as carrying the source's labels.
             if labels.is_some() {
                 put_bytes(out, 3, LABELS.as_bytes());
             }
@@ -108,6 +111,7 @@ fn encode(items: &[Item<'_>]) -> Vec<u8> {
     out
 }
 
+/// Writes the resource attributes of `record`, followed by the non-empty `labels` that are not among them.
 fn put_resource(out: &mut Vec<u8>, record: &LogRecord, labels: Option<&Labels>) {
     put_attributes(out, 1, &record.resource);
     let Some(labels) = labels else { return };

@@ -28,7 +28,8 @@ use wal::{Position, Sync, Wal};
 /// Names of the WAL, and of the list of answered requests, in the directory of the outbox.
 const DIRECTORY: &str = "detail";
 const ANSWERED_FILE: &str = "detail-answered.json";
-/// The WAL has at least this many segments by size and by age, so that removing one loses little.
+/// A segment holds about 1/16 of the maximum size or of the retention at most, so that removing one loses
+/// little.
 const SEGMENTS_MIN: u64 = 16;
 const SEGMENT_BYTES_MAX: u64 = 4 << 20;
 const SIZE_BYTES_MIN: u64 = 1 << 20;
@@ -68,7 +69,7 @@ pub struct Portion {
     pub spans: u64,
     /// Position at which the next read continues.
     pub next: Position,
-    /// Whether no more records are there at the moment.
+    /// Whether the read reached the current end of the store.
     pub is_last: bool,
 }
 
@@ -157,7 +158,7 @@ impl Detail {
         self.config.unsampled_spans
     }
 
-    /// Keeps requests with spans, each for its servers.
+    /// Stores requests with unsampled spans, each together with the servers that it is meant for.
     pub async fn keep_spans(&self, requests: Vec<(SignalRequest, Servers)>) {
         let (mut parts, mut bytes) = (Vec::new(), 0);
         for (request, servers) in requests {
@@ -189,10 +190,12 @@ impl Detail {
         append.await.inspect_err(report).is_ok()
     }
 
-    /// Removes segments that are too old, or that leave no room for `new_bytes`. The caller holds `writing`.
+    /// Removes the oldest segments while they have expired or leave no room for `new_bytes`. The caller must
+    /// hold `writing`.
     async fn trim(&self, new_bytes: u64) -> Result<()> {
         let (now_ns, retention_ns) = (self.clock.confirmed_ns(), self.config.retention.ns());
-        // Only closed segments can be removed, so a quiet agent closes its newest one by age.
+        // Only closed segments can be removed. On a quiet agent the newest segment never fills up, so it is
+        // closed once its first record is older than a fraction of the retention.
         let closes_before_ns = now_ns.saturating_sub(retention_ns / SEGMENTS_MIN as i64);
         let newest = self.wal.segment_sizes().into_keys().next_back().unwrap_or(0);
         let is_old =
@@ -222,7 +225,8 @@ impl Detail {
         self.segments.lock().values().flat_map(|summary| summary.tenants(server)).map(str::to_owned).collect()
     }
 
-    /// Reads what `selection` asks for, from the position `from` on. Does blocking disk I/O.
+    /// Reads the next portion of the detail that matches `selection`, starting at `from`. Segments and
+    /// records whose summaries rule out a match are skipped without decoding. Does blocking disk I/O.
     ///
     /// # Errors
     /// [`base::ErrorKind::Unavailable`] when the disk fails.

@@ -1,4 +1,8 @@
 //! Finds the traces that error lines and exemplars point to, so that samplers can keep them.
+//!
+//! `TraceReferences::note` scans data for trace ids. Encoded requests are not fully decoded: `each_at`
+//! follows a path of protobuf field numbers instead. Memory is bounded by keeping two generations of ids.
+//! When the newer one is full, it replaces the older one.
 
 use super::level_words::{Level, is_among, level_name_rank, level_names, words};
 use super::{CLIENT_TENANT, Content, Part, Protocol, SignalRequest};
@@ -41,7 +45,8 @@ struct Generations {
     added: u64,
 }
 
-/// Identifies a trace among those of all tenants. A collision only keeps a further trace.
+/// Hashes a tenant and a trace id into a key. A collision is harmless: it only causes an extra trace to be
+/// kept.
 pub fn reference_key(tenant: Option<&Tenant>, id: &[u8]) -> u64 {
     trace_key(tenant.filter(|tenant| tenant.as_str() != CLIENT_TENANT), id) as u64
 }
@@ -75,7 +80,7 @@ impl TraceReferences {
         self.0.lock().added
     }
 
-    /// Takes the referenced traces out of `keys`, in their order.
+    /// Removes the keys of referenced traces from `keys`, and returns them in their original order.
     pub fn take_referenced(&self, keys: &mut Vec<u64>) -> Vec<u64> {
         let all = self.0.lock();
         keys.extract_if(.., |key| all.newer.contains(&*key) || all.older.contains(&*key)).collect()
@@ -100,6 +105,7 @@ fn in_line(fields: [LabelsRef<'_>; 2], text: &[u8], found: &mut TraceSink<'_>) {
     let severity = field("severity_number").and_then(|number| number.parse::<u64>().ok()).unwrap_or(0);
     let named = fields.iter().flat_map(|labels| labels.pairs()).filter(|(name, _)| is_level_name(name));
     let level = named.filter_map(|(name, value)| level_of_field(name, value)).max();
+    // The text is searched for a level only if neither a level field nor a severity number is present.
     let is_error = level.or_else(|| (severity == 0).then(|| level_of_text(text))?) == Some(Level::Error);
     if is_error || severity >= ERROR_SEVERITY {
         ids.iter().flatten().for_each(|id| found(id));
@@ -163,6 +169,8 @@ fn in_request(request: &SignalRequest, found: &mut TraceSink<'_>) -> Result<(), 
 fn in_log_record(record: &[u8], found: &mut TraceSink<'_>) -> Result<(), WireError> {
     let owned = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
     let (mut fields, mut pairs, mut text) = (FieldReader::new(record, "LogRecord"), Vec::new(), &record[..0]);
+    // The fields of `LogRecord` are 2 `severity_number`, 3 `severity_text`, 5 `body`, 6 `attributes` and 9
+    // `trace_id`.
     while let Some(field) = fields.next_field()? {
         match field {
             (2, FieldValue::Varint(1..ERROR_SEVERITY)) => return Ok(()),
@@ -187,7 +195,7 @@ fn in_log_record(record: &[u8], found: &mut TraceSink<'_>) -> Result<(), WireErr
     Ok(())
 }
 
-/// Visits the fields of nested messages to which the field numbers `path` lead.
+/// Calls `visit` with each nested field that is reached by following the field numbers in `path`.
 fn each_at(message: &[u8], path: &[u32], visit: &mut Visit<'_>) -> Result<(), WireError> {
     match path.split_first() {
         Some((number, rest)) => each_field(message, "message", *number, |inner| each_at(inner, rest, visit)),

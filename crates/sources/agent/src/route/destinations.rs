@@ -2,6 +2,11 @@
 //!
 //! Records and positions refer to a client by an id that never changes. Its name or its index in the list
 //! would not do, because an edit of the configuration can give them to another client.
+//!
+//! `Destinations::assign` carries the ids over to a new configuration. It rates every pair of a configured
+//! and a stored destination (`Likeness`), and matches the strongest pairs first (`continued_by`). A matched
+//! destination inherits the stored id, and any other gets an unused one. Stored destinations without a match
+//! are remembered as removed.
 
 use super::{buffer_name, server_name};
 use agent_config::ClientConfig;
@@ -14,7 +19,7 @@ use std::path::Path;
 use xxhash_rust::xxh3::xxh3_64;
 
 const FILE: &str = "destinations.json";
-/// The aliases of each component, in a buffer without [`FILE`].
+/// File with the aliases of each component. They are used if the buffer has no `FILE` yet.
 const ALIASES_FILE: &str = "former-names.json";
 /// Maximum number of removed destinations that are remembered, in case they return.
 const REMOVED_MAX: usize = 1000;
@@ -82,17 +87,18 @@ impl Destination {
     }
 }
 
-/// Reasons for which a client continues a stored destination, the strongest first.
+/// Reasons to treat a client as the successor of a stored destination, the strongest first.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Likeness {
     /// `former_names` has the name of a destination that an earlier change has removed.
     Reclaimed,
+    /// The name, address, tenant and credentials are all the same.
     Unchanged,
     /// `former_names` has the name of the stored destination.
     Declared,
     /// Only the name differs.
     Renamed,
-    /// The address and a stated tenant are the same.
+    /// The address is the same, and so is the tenant, which is not empty.
     SameTenant,
     /// The name is the same.
     Edited,
@@ -153,6 +159,8 @@ impl Destinations {
             .iter()
             .enumerate()
             .flat_map(|(at, client)| signals_of(client).map(move |signal| (at, signal)));
+        // `list` has one destination per client and signal, and `owners` has the index of the client for
+        // each.
         let (owners, mut list): (Vec<usize>, Vec<Destination>) =
             pairs.map(|(at, signal)| (at, Destination::of(clients[at], signal))).unzip();
         let continued = self.continued_by(list.iter().zip(owners.iter().map(|owner| &*clients[*owner])));
@@ -221,6 +229,7 @@ impl Destinations {
     }
 }
 
+/// Stores the ids and aliases of a client's destinations, `own`, in its configuration.
 fn write_ids(client: &mut ClientConfig, own: &[&Destination]) {
     if is_translated(client) {
         client.former_names.clear();
@@ -231,10 +240,13 @@ fn write_ids(client: &mut ClientConfig, own: &[&Destination]) {
     }
 }
 
+/// Whether `client` was translated from another agent's configuration. This is only meaningful before
+/// `write_ids`, which can also fill `components`.
 fn is_translated(client: &ClientConfig) -> bool {
     !client.components.0.is_empty()
 }
 
+/// Returns the signals that `client` sends.
 fn signals_of(client: &ClientConfig) -> impl Iterator<Item = Signal> {
     Signal::ALL.into_iter().filter(|signal| {
         if is_translated(client) {

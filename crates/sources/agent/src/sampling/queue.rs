@@ -1,4 +1,8 @@
 //! The in-memory queue of requests whose traces await a sampling decision.
+//!
+//! `TraceQueue::add` shows each request to a `TraceChoice` and queues it. When the wait is over, or the queue
+//! is full, `TraceQueue::take` asks for a verdict on each span, and rewrites the request so that only the
+//! sampled spans remain.
 
 use super::dropped::DroppedSpans;
 use crate::outbox::{Protocol, SignalRequest, reference_key};
@@ -17,7 +21,7 @@ const TRACES_MAX: usize = 1_000_000;
 /// the queue counts as overloaded.
 const ARRIVING_BYTES_MAX: u64 = 128 << 20;
 
-/// Rules by which traces are kept.
+/// A sampling policy, which decides which traces are kept.
 pub trait TraceChoice: Send {
     /// Records the spans of an export request for later decisions, and returns their number.
     fn note(&mut self, tenant: Option<&Tenant>, body: &[u8], now_ns: i64) -> Result<u64, WireError>;
@@ -59,7 +63,7 @@ struct WaitingRequest {
 }
 
 impl TraceQueue {
-    /// A queue in which requests `wait`, as long as they fit into `memory`.
+    /// Creates a queue that holds each request for `wait`, or less if the requests exceed `memory`.
     pub fn new(choice: Box<dyn TraceChoice>, wait: Period, memory: ByteSize) -> Self {
         Self {
             choice,
@@ -73,7 +77,8 @@ impl TraceQueue {
         }
     }
 
-    /// Whether requests come faster than their spans can be sent on, although traces are decided on early.
+    /// Whether requests arrive faster than their spans can be forwarded, even though decisions are already
+    /// made early.
     pub fn is_overloaded(&self) -> bool {
         self.waiting_bytes > self.memory.0.saturating_add(ARRIVING_BYTES_MAX)
             || self.choice.traces() > 2 * TRACES_MAX
@@ -117,6 +122,8 @@ impl TraceQueue {
                 outcome(span, Some(verdict).filter(|verdict| verdict.is_kept()))
             });
             let has_dropped = verdicts.iter().any(|verdict| !verdict.is_kept());
+            // If the unsampled spans are needed too, a second pass extracts them. It replays the recorded
+            // verdicts, and keeps exactly the spans that the first pass removed.
             if (self.unsampled.is_some() && has_dropped) || !held.is_empty() {
                 let mut verdicts = verdicts.into_iter();
                 let mut dropped =
@@ -140,17 +147,18 @@ impl TraceQueue {
         kept
     }
 
-    /// Lets [`TraceQueue::take`] set aside the spans that it does not choose.
+    /// Makes `TraceQueue::take` collect the unsampled spans, until the next call of `take_unsampled`.
     pub fn collect_unsampled(&mut self) {
         self.unsampled.get_or_insert_default();
     }
 
-    /// The spans that were set aside.
+    /// Returns the collected unsampled spans, and stops collecting.
     pub fn take_unsampled(&mut self) -> Vec<SignalRequest> {
         self.unsampled.take().unwrap_or_default()
     }
 
-    /// Gives back what [`TraceQueue::take`] has returned. The next call returns it again.
+    /// Puts back requests from `TraceQueue::take` that could not be delivered. Its next call returns them
+    /// again.
     pub fn keep_unsent(&mut self, requests: Vec<SignalRequest>) {
         self.unsent = requests;
     }
@@ -178,7 +186,7 @@ impl TraceQueue {
     }
 }
 
-/// Keeps a span that has a verdict, and records the verdict in it.
+/// Keeps the span and records `verdict` in its trace state, or removes the span if `verdict` is `None`.
 fn outcome(span: &Span<'_>, verdict: Option<Verdict>) -> Outcome {
     verdict.map_or(Outcome::Removed, |verdict| Outcome::Kept(verdict.trace_state(span.trace_state)))
 }

@@ -1,8 +1,15 @@
 //! Tails files through every kind of rotation: rename, copy and truncate, and compression.
 //!
-//! [`schedule`] decides when a log is checked. After a rotation, the old file is read before the new one, so
-//! lines stay in order. Positions are stored together with the lines, and after a restart the agent finds
-//! text that was rotated away in the meantime.
+//! A *log* is a path together with all files that have been at that path. `schedule` decides when a log gets
+//! a *turn*, and a *round* gives one to every log that is due. In a turn, `FileFollower::look_at`:
+//!
+//! - opens the file at the path if necessary, and any rotated files with unread text (`open_log`);
+//! - reads a chunk of the current file, and starts over if the file was truncated (`restart_file`);
+//! - sends the rest of the rotated files (`read_rotated`) before that chunk, so lines stay in order;
+//! - at the end of the file, checks whether it is still at the path, and otherwise treats it as rotated.
+//!
+//! Positions are stored together with the lines, and after a restart the agent finds text that was rotated
+//! away in the meantime.
 
 mod batch;
 mod configuration;
@@ -85,7 +92,8 @@ const LEARNED_BYTES: u64 = 256 << 10;
 /// rather than live.
 const OLD_AGE: Duration = Duration::from_secs(60);
 
-/// Distance between the source numbers of the copies of one file. Stages must not join lines of different copies.
+/// Offset between the source ids of the copies that several targets get of one file's lines. Each copy has
+/// its own id, because stages must not join lines of different copies.
 const COPY_STEP: SourceId = 1 << 40;
 
 /// Follows the files of a job.
@@ -108,7 +116,8 @@ pub struct FileFollower {
     /// Time at which the last search began, Unix nanoseconds.
     searched_ns: i64,
     logs: BTreeMap<PathBuf, Log>,
-    /// The files of the last search that become logs if they prove to be [`live`].
+    /// Files from the last search that are named like rotated files. They become logs if they prove to be
+    /// `live`.
     numbered: targets::FoundFiles,
     left_out: unread::LeftOutFiles,
     /// For each opened log, the state that gives equal lines distinct timestamps.
@@ -207,14 +216,15 @@ struct OpenFile {
     searched_ns: Option<i64>,
     /// The highest number of additional targets that have received copies of its lines.
     copies: u64,
-    /// Lines that begin before this offset were not written while the job watched.
+    /// Lines that begin before this offset count as old, because they were not written while the job was
+    /// watching.
     old_bytes: u64,
     lines: Option<FileLines>,
     records: Option<FileRecords>,
 }
 
 impl OpenFile {
-    /// The numbers by which stages know the file and its copies.
+    /// Returns the source ids under which stages see the file's lines and their copies.
     fn sources(&self) -> impl Iterator<Item = SourceId> {
         (0..=self.copies).map(|copy| self.source + copy * COPY_STEP)
     }
@@ -400,7 +410,8 @@ impl FileFollower {
         Ok(true)
     }
 
-    /// Reads the rotated files of a log to their end. Returns whether there is more than fits one turn.
+    /// Reads the rotated files of a log, oldest first, and closes those that cannot grow any more. Returns
+    /// `true` if the turn ended before all their text was read.
     async fn read_rotated(&mut self, log: &mut Log) -> bool {
         let mut chunks = 0;
         while let Some(file) = log.rotated.first_mut() {
@@ -444,6 +455,9 @@ impl FileFollower {
     }
 
     /// Opens the file at `path`, and rotated files that were not read to their end.
+    ///
+    /// `log.current` stays `None` if the file is missing, is already being read, or may be a copy of another
+    /// log.
     async fn open_log(&mut self, path: &Path, log: &mut Log) -> io::Result<()> {
         let was_copy = std::mem::take(&mut log.is_copy);
         let file = match File::open(path) {
@@ -534,6 +548,8 @@ impl FileFollower {
             // The operators of a receiver do not report where they take timestamps from.
             status.time_format = self.targets.filelog().is_none().then(|| READING_TIME.to_owned());
         });
+        // The existing text is old if the first search found the log or the file has been idle. If the
+        // remaining length is unknown, all of the file is old.
         let old_bytes = match lag_bytes {
             Some(bytes) if log.is_initial || reader.age(self.job.clock.now_ns()) >= OLD_AGE => {
                 reader.offset() + bytes
@@ -652,7 +668,8 @@ impl FileFollower {
             }
         }
         let files = logs.values_mut().flat_map(|log| log.current.iter_mut().chain(&mut log.rotated));
-        // `recombine` can release the lines of one file within a record of another.
+        // With the `recombine` operator, lines of one file can be released as part of another file's record,
+        // so any file with records may have a new position.
         let changed = files.filter(|file| {
             sources.contains(&file.source)
                 || (file.records.is_some() && file.stored_offset < file.reader.offset())

@@ -176,7 +176,7 @@ pub struct StateSource {
     pub clock: Clock,
 }
 
-/// The objects of a kind, and those whose series were sent last.
+/// The watched objects of one kind, and the series that were sent for them in the previous round.
 struct KindState {
     kind: &'static Kind,
     /// Whether a failed list sets `up` to 0.
@@ -186,7 +186,7 @@ struct KindState {
 }
 
 impl StateSource {
-    /// Sends the state whenever this agent is the elected one, until `stop` is set.
+    /// Sends the cluster's state while this agent is the elected leader, until `stop` is set.
     pub async fn run(&self, mut stop: Stop) {
         // After a panic, the scraper may still be running its old job.
         self.scraper.shutdown().await;
@@ -206,6 +206,8 @@ impl StateSource {
         }
     }
 
+    /// Provides the series until the future is dropped. While kube-state-metrics is available, it is scraped.
+    /// Otherwise the objects are watched, and series are generated from them at each interval.
     async fn work(&self) {
         let StateSettings { config, monitors, .. } = &self.settings;
         let api = self.connect().await;
@@ -213,6 +215,8 @@ impl StateSource {
             "auto" => Some(Exporter::find(&api, config, monitors.as_ref()).await),
             _ => None,
         };
+        // `shown` names the exporter in the status, and is `None` while series are generated instead. `due`
+        // is the time of the next generated round.
         let (mut watched, mut shown, mut due) = (Vec::<KindState>::new(), None, Instant::now());
         loop {
             let are_made = !watched.is_empty();
@@ -255,7 +259,8 @@ impl StateSource {
         }
     }
 
-    /// Lists one kind after the other, so that one page of objects is in memory at a time.
+    /// Starts watching the selected kinds. They are listed one after the other, so that only one page of
+    /// objects is in memory at a time.
     async fn watch(&self, api: &KubernetesApi) -> Vec<KindState> {
         let (config, mut watched) = (&self.settings.config, Vec::new());
         let has_defaults = config.resources.is_empty() || config.resources.iter().any(|name| name == ALL);

@@ -54,7 +54,8 @@ pub struct SampleGroup {
     pub samples: Samples,
 }
 
-/// The labels that `rules` make of `labels`, without hidden and empty ones; `None` if the rules drop them.
+/// Relabels `labels` with `rules`, and removes empty labels and those that start with `__`. Returns `None` if
+/// the rules drop the target.
 pub fn final_labels(rules: &[Relabeling], mut labels: LabelsBuilder) -> Option<Pairs> {
     let labels = Relabeling::apply_to(rules, &mut labels).then(|| labels.build())?;
     let pairs = labels.iter().filter(|(name, value)| !name.starts_with("__") && !value.is_empty());

@@ -66,6 +66,8 @@ struct Statsd {
     logged: Mutex<BTreeMap<DropReason, Instant>>,
 }
 
+/// Plans one source for each `statsd` section. Two sections must not listen on the same address with the same
+/// transport.
 pub(super) fn plans(config: &AgentConfig) -> Result<Vec<SourcePlan>> {
     for transport in 0..3 {
         let all = config
@@ -247,6 +249,8 @@ impl Source for Statsd {
                 self.report(&job, receiver).await;
                 stop.sleep(remaining.min(REPORT_INTERVAL)).await;
             }
+            // After a reload, the next source already holds a reference to the receiver, and keeps its
+            // sockets open.
             let has_successor = Arc::strong_count(receiver) > 1;
             if !has_successor && let Some(sockets) = slot.take() {
                 sockets.close().await;

@@ -1,5 +1,8 @@
-//! Finds the leaders of partitions. A broker that is cut off from its cluster goes on answering with its last state, so each request
-//! begins at another broker, and an answer with older leader epochs than an earlier one is checked against the other brokers.
+//! Finds the leaders of partitions.
+//!
+//! A broker that is cut off from its cluster keeps answering with its last state. Each request therefore
+//! starts at a different broker, and a response whose leader epochs are older than the known ones is checked
+//! against the other brokers (`current_layout`).
 
 use super::Client;
 use crate::protocol::PartitionId;
@@ -11,9 +14,9 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 use tokio::time::timeout;
 
-/// Time after which the next broker is queried, too.
+/// Time without a response after which the next broker is queried as well.
 const HEDGE_DELAY: Duration = Duration::from_secs(2);
-/// Answers that confirm the deletion of a topic in a cluster of any size.
+/// This many responses with older epochs confirm that a topic was deleted, however large the cluster is.
 const CONFIRMATIONS_MAX: usize = 8;
 
 /// The newest known leader epochs, by topic and partition.
@@ -21,7 +24,8 @@ const CONFIRMATIONS_MAX: usize = 8;
 pub struct Epochs(BTreeMap<String, BTreeMap<i32, i32>>);
 
 impl Epochs {
-    /// Whether `layout`, the answer about `topics`, lacks a known partition or has an older epoch for it.
+    /// Whether `layout`, the response for `topics`, lacks a known partition or has an older epoch for it.
+    /// `None` stands for all topics.
     fn is_ahead_of(&self, layout: &Layout, topics: Option<&[String]>) -> bool {
         self.0.iter().any(|(name, epochs)| {
             let Some(topic) = layout.topics.get(name) else { return topics.is_none() };
@@ -66,6 +70,7 @@ impl Client {
                     known.push(address.clone());
                 }
             }
+            // Move the broker that answered to the end, so that the next request starts at another one.
             known.sort_by_key(|address| *address == layout.source);
             Ok(layout)
         })
@@ -77,6 +82,10 @@ impl Client {
         Ok(Layout { source, ..layout })
     }
 
+    /// Queries the known brokers one after the other, and returns the first response that is not outdated.
+    ///
+    /// If all responses are outdated, the last one is accepted. The exception is that a broker has failed,
+    /// and neither a majority of the cluster nor `CONFIRMATIONS_MAX` brokers have answered.
     async fn current_layout(&self, request: &Metadata<'_>) -> Result<Layout> {
         let mut addresses = self.known.lock().clone().into_iter();
         let (mut calls, mut older, mut first_error) = (FuturesUnordered::new(), Vec::<Layout>::new(), None);
@@ -101,7 +110,8 @@ impl Client {
         let Some(layout) = older.pop() else {
             return Err(first_error.unwrap_or_else(|| Error::bug("no broker is known")));
         };
-        // A seed may be a second address of a broker.
+        // Count only responses from the brokers' advertised addresses, because a seed may be a second address
+        // of the same broker.
         let votes =
             older.iter().chain([&layout]).filter(|other| layout.brokers.contains(&other.source)).count();
         match first_error {

@@ -1,4 +1,8 @@
-//! Shares partitions among the members of a group, which the leader of the group does for all.
+//! Assigns partitions to the members of a consumer group. The group's leader does this for all members.
+//!
+//! `range` gives each member a contiguous range of each topic's partitions. The other assignors give each
+//! partition to the subscriber that has the fewest (`balance`). `cooperative-sticky` starts from the current
+//! owners, so that few partitions move.
 
 use crate::protocol::PartitionId;
 use crate::protocol::group::{Assignment, Subscription};
@@ -31,11 +35,13 @@ struct Slot<'r> {
     readers: &'r [usize],
     /// Members that still read it.
     owners: Vec<usize>,
+    /// The member that should get it.
     target: Option<usize>,
 }
 
-/// Gives each partition to one of the `members` that read its topic. In a cooperative group, a partition that must move goes to nobody:
-/// its owner then commits it and joins again, and the next round assigns it.
+/// Assigns each partition to one of the `members` that subscribe to its topic. In a cooperative group, a
+/// partition that must move is left unassigned. Its owner then commits its offset and rejoins, and the next
+/// round assigns it.
 pub fn assign(assignor: &str, mut members: Vec<Subscription>, sizes: &Sizes) -> Vec<(String, Assignment)> {
     members.sort_unstable_by(|a, b| a.member_id.cmp(&b.member_id));
     let mut owners: BTreeMap<PartitionId, Vec<usize>> = BTreeMap::new();
@@ -69,7 +75,8 @@ pub fn assign(assignor: &str, mut members: Vec<Subscription>, sizes: &Sizes) -> 
     members.into_iter().map(|member| member.member_id).zip(shares).collect()
 }
 
-/// Moves partitions to the readers with the fewest, until no move evens out the shares. Partitions without an owner move first.
+/// Moves each partition to its least loaded subscriber, until no move makes the loads more even. Partitions
+/// without an owner are moved first.
 fn balance(slots: &mut [Slot<'_>], members: usize) {
     let mut loads = vec![0usize; members];
     slots.iter().filter_map(|slot| slot.target).for_each(|at| loads[at] += 1);

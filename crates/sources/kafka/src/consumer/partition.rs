@@ -1,4 +1,9 @@
 //! Stores the records of one partition in order, and advances its offset past the stored records.
+//!
+//! Fetching starts once a position has been committed and validated against the current leader
+//! (`begin_validation`, `to_fetch`). `store_all` then decodes each response, and `store_records` delivers the
+//! records in groups. Temporary failures are retried. A group that is rejected as invalid is halved until the
+//! bad record is isolated, and `keep_aside` writes that record to a file, so that the partition can move on.
 
 use super::STALL_TIME;
 use super::delivery::Delivery;
@@ -39,7 +44,7 @@ pub struct State {
     pub position: Option<Position>,
     /// Position that this session has committed.
     pub committed: Option<Position>,
-    /// The topic to which `position` belongs, if a broker or the commit has named it.
+    /// ID of the topic to which `position` belongs, if a broker or the commit has stated it.
     topic_id: Option<TopicId>,
     /// Time at which `topic_id` was last compared with that of the broker.
     pub topic_checked: Option<Instant>,
@@ -51,10 +56,12 @@ pub struct State {
     validated_epoch: Option<i32>,
     /// Time since which an open transaction has held back all new records.
     blocked_since: Option<Instant>,
+    /// The last known end offset of the partition.
     end: i64,
     /// The last time at which all records of the partition were found to be stored.
     pub end_read: Option<tokio::time::Instant>,
-    /// Rows and records that were stored lately.
+    /// Decaying totals of the stored rows and records. Their ratio is used to estimate the rows in lost
+    /// records.
     rows: f64,
     records: f64,
 }
@@ -69,7 +76,8 @@ impl State {
         session.wrapping_add(self.restarts)
     }
 
-    /// Goes back to `offset` in a log that has replaced the one that was read. Fetching waits until that is committed.
+    /// Restarts at `offset`, because the partition's log was replaced. Fetching waits until the new position
+    /// is committed.
     fn restart_at(&mut self, offset: i64) {
         self.position = Some(Position { offset, epoch: NO_EPOCH });
         (self.committed, self.validated_epoch) = (None, None);
@@ -178,7 +186,8 @@ impl Partition {
         self.state.lock().validated_epoch = Some(epoch);
     }
 
-    /// The position with its text, if it is not committed yet.
+    /// Returns the position and the text for its commit, unless it is already committed. The text has the
+    /// session number in hexadecimal, the rows per record, and the topic ID if it is known.
     pub fn to_commit(&self, session: u64) -> Option<(Position, String)> {
         let state = self.state.lock();
         let position = state.position.filter(|_| state.position != state.committed)?;
@@ -261,7 +270,7 @@ impl Partition {
         Ok(())
     }
 
-    /// Stores the records of an answer, as far as the session lasts.
+    /// Stores the records of a fetch response, stopping early if the session ends.
     pub async fn store_all(&self, session: &Session<'_>, fetched: PartitionData) -> Result<()> {
         let end = fetched.end;
         self.note_end(end);
@@ -282,6 +291,7 @@ impl Partition {
         }
     }
 
+    /// Warns each time that an open transaction has blocked the partition for `STALL_TIME`.
     fn watch_transaction(&self, session: &Session<'_>, is_blocked: bool) {
         let mut state = self.state.lock();
         state.blocked_since = is_blocked.then(|| state.blocked_since.unwrap_or_else(Instant::now));
@@ -304,6 +314,7 @@ impl Partition {
                 continue;
             }
             let batch_epoch = position::epoch_after(epoch, batch.leader_epoch, leader_epoch);
+            // A delivery has a single leader epoch, so store the pending records when it changes.
             if batch_epoch != epoch {
                 self.store_records(session, epoch, &std::mem::take(&mut records)).await?;
                 (bytes, epoch) = (0, batch_epoch);
@@ -361,6 +372,7 @@ impl Partition {
             };
             let is_merged = Delivery::can_merge(encoding, self.signal)
                 && (!self.signal.has_series() || session.handler.merges_samples(tenant.as_ref()));
+            // A stack of the groups that remain to be stored, with the earliest on top.
             let mut open: Vec<&[Record]> = run.chunks(if is_merged { run.len() } else { 1 }).rev().collect();
             while let Some(records) = open.pop() {
                 let end = Position { offset: records[records.len() - 1].offset.saturating_add(1), epoch };
@@ -406,7 +418,9 @@ impl Partition {
         Ok((encoding, tenant))
     }
 
-    /// Passes `delivery` to the handler, retrying until it is accepted or fails in a way that calls for splitting it or setting it aside.
+    /// Passes `delivery` to the handler, and retries until it is accepted or the session ends. The inner
+    /// error means that the data was rejected (400, 413 or 422), so that the delivery must be split or set
+    /// aside.
     async fn store(
         &self,
         session: &Session<'_>,
@@ -431,7 +445,8 @@ impl Partition {
             let error = match result {
                 Err(error) if matches!(error.status.as_u16(), 400 | 413 | 422) => return Ok(Err(error)),
                 Err(error) => error,
-                // Some streams are stored. Repeating them changes nothing.
+                // Only some streams were stored. Retrying all of them is safe, because repeating a stored one
+                // changes nothing.
                 Ok(PushOutcome { error: Some(error), .. }) if error.status.as_u16() == 429 => error,
                 Ok(outcome) => return Ok(Ok(outcome)),
             };
@@ -457,7 +472,8 @@ impl Partition {
         state.records = state.records * weight + records.len() as f64;
     }
 
-    /// Writes a broken record to a file. The partition waits until that works, because its offset then moves on.
+    /// Writes a broken record to a file. Retries until that succeeds or the session ends, because the offset
+    /// moves past the record afterwards.
     async fn keep_aside(
         &self,
         session: &Session<'_>,

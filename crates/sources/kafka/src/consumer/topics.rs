@@ -1,4 +1,4 @@
-//! Which topics a consumer reads, and what they hold.
+//! Decides which topics a consumer reads, and which signal and encoding each of them has.
 
 use crate::encoding::{Encoding, check_topic, default_topic, section};
 use base::{Error, Result};
@@ -54,7 +54,7 @@ impl Topics {
         Ok(Self(all))
     }
 
-    /// The topics that are named, whether they exist or not.
+    /// Returns the topics that are configured by name rather than by pattern, whether or not they exist.
     pub fn names(&self) -> Vec<String> {
         self.0.iter().flat_map(|topics| &topics.names).cloned().collect()
     }
@@ -67,7 +67,8 @@ impl Topics {
         self.0.iter().any(|topics| !topics.patterns.is_empty())
     }
 
-    /// Signal and encoding of `topic`, if it is read. No pattern matches Kafka's own topics.
+    /// Returns the signal and encoding of `topic`; `None` if it is not read. A name takes precedence over a
+    /// pattern. Patterns never match Kafka's internal topics, which start with `__`.
     pub fn content(&self, topic: &str) -> Option<(Signal, Encoding)> {
         let matches = |patterns: &[Regex]| patterns.iter().any(|pattern| pattern.is_match(topic));
         let named = self.0.iter().find(|topics| topics.names.iter().any(|name| name == topic));

@@ -1,4 +1,4 @@
-//! Numbers, texts and arrays of the protocol.
+//! Reads and writes the primitive types of the Kafka protocol: numbers, strings and arrays.
 
 use super::{Code, PartitionId};
 use base::{Error, Result};
@@ -66,8 +66,8 @@ impl Writer {
         self
     }
 
-    /// Writes an array of topics, each with an array of its partitions. `write` adds what follows the index of a partition. The
-    /// partitions of a topic must be neighbours.
+    /// Writes an array of topics, each with an array of its partitions. `write` adds the fields after a
+    /// partition's index. The partitions of a topic must be adjacent in `items`.
     pub fn partitions<T>(&mut self, items: &[(PartitionId, T)], write: impl Fn(&mut Self, &T)) -> &mut Self {
         let topics: Vec<_> = items.chunk_by(|a, b| a.0.topic == b.0.topic).collect();
         self.array(&topics, |out, items| {
@@ -158,7 +158,8 @@ impl Reader {
         }
     }
 
-    /// Reads the length of a text or array in a version with tagged fields.
+    /// Reads the length of a compact string or array, as used by protocol versions with tagged fields. It is
+    /// stored plus one, so that 0 can mean null.
     fn compact_length(&mut self) -> Result<usize> {
         let length = self.unsigned_varint()?.saturating_sub(1);
         if length > ITEMS_MAX as u64 { Err(damaged()) } else { Ok(length as usize) }
@@ -186,7 +187,8 @@ impl Reader {
         self.partitions_with_index(|item| Ok((item.i32()?, read(item)?)))
     }
 
-    /// Reads partitions whose index is not their first field. `read` returns it.
+    /// Like `partitions`, for items whose partition index is not their first field. `read` returns the index
+    /// together with the item.
     pub fn partitions_with_index<T>(
         &mut self,
         read: impl Fn(&mut Self) -> Result<(i32, T)>,

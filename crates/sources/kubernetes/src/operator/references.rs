@@ -15,17 +15,17 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-/// Requests to the API server at the same time.
+/// Maximum number of concurrent requests to the API server.
 const READS_AT_ONCE: usize = 8;
 
 /// File with the token of the pod in which this process runs.
 pub const OWN_TOKEN_FILE: &str = "/var/run/secrets/kubernetes.io/serviceaccount/token";
-/// Time for which a token of monitors is valid. Clusters cannot demand a shorter one.
+/// Lifetime of the token for monitors. Clusters cannot enforce a shorter one.
 const TOKEN_LIFETIME: Duration = Duration::from_secs(3600);
 /// Age at which the token is replaced. Its remaining lifetime covers API server outages.
 pub const TOKEN_AGE_MAX: Duration = Duration::from_secs(900);
 
-/// Fields whose keys are the user's own, such as names of labels.
+/// Fields that are maps with user-defined keys, such as label names. They are not searched for references.
 pub const FREE_MAPS: [&str; 6] =
     ["attributes", "labels", "matchLabels", "params", "endpointParams", "nodeMeta"];
 
@@ -58,7 +58,8 @@ impl Holder {
     }
 }
 
-/// The holder and the key that the value of `field` names, if it is such a reference.
+/// If `value` is a reference such as `{"name": "db", "key": "password"}`, returns the object and the key that
+/// it names. It refers to a ConfigMap if `field` is `configMap`, and otherwise to a Secret.
 fn reference<'v>(field: &str, value: &'v Value, namespace: &str) -> Option<(Holder, &'v str)> {
     let (key, name) = (value.get("key")?.as_str()?, value["name"].as_str().unwrap_or_default());
     let holder =
@@ -89,9 +90,9 @@ fn names_own_token(value: &Value) -> bool {
     }
 }
 
-/// Data of the holders that objects name.
+/// A cache of the Secrets and ConfigMaps that the operator's objects refer to.
 pub struct References {
-    /// With the time at which they were read.
+    /// The `data` of each object, or the error, with the time at which it was read.
     data: BTreeMap<Holder, (Result<Value>, Instant)>,
     age_max: Duration,
     /// Token for monitors, with the time at which it was made.
@@ -104,7 +105,8 @@ impl References {
         Self { data: BTreeMap::new(), age_max, token: None }
     }
 
-    /// Gets a token of `account`, which is `NAMESPACE/NAME`, if `monitors` need a new one. While the API server fails, the old one stays.
+    /// Requests a token for `account`, which is `NAMESPACE/NAME`, if `monitors` need a new one. If the API
+    /// server fails temporarily, the old token is kept.
     pub async fn refresh_token(
         &mut self,
         api: &KubernetesApi,
@@ -131,7 +133,8 @@ impl References {
         Some(self.token.as_ref()?.0.as_ref().cloned().map_err(|error| Error::invalid(error.to_string())))
     }
 
-    /// Reads what `monitors` name, unless it is known and fresh. While the API server fails, known values stay.
+    /// Reads the objects that `monitors` refer to, unless they are cached and fresh. If the API server fails
+    /// temporarily, the cached values are kept.
     pub fn refresh<'a>(
         &'a mut self,
         api: &'a KubernetesApi,
@@ -160,12 +163,14 @@ impl References {
         }
     }
 
-    /// The text that the value of `field` names; `None` if it is no reference. A reference without a name is null.
+    /// Resolves `value`, the value of `field`, to the text that it refers to. Returns `None` if it is not a
+    /// reference. A reference without a name resolves to null.
     pub fn resolve(&self, field: &str, value: &Value, namespace: &str) -> Option<Result<Value>> {
         let named = |field: &str, value: &Value| {
             self.text(field, value, namespace).unwrap_or_else(|| Ok(value.clone()))
         };
         match value {
+            // These fields wrap the reference in an object with the key `secret` or `configMap`.
             Value::Object(_) if ["ca", "cert", "clientId"].contains(&field) && value.get("key").is_none() => {
                 let holder = ["secret", "configMap"].into_iter().find(|holder| value[holder].is_object());
                 Some(holder.map_or(Ok(Value::Null), |holder| named(holder, &value[holder])))

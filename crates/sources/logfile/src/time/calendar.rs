@@ -1,7 +1,14 @@
 //! Converts parsed timestamps to Unix nanoseconds, filling in a missing zone, year or date.
 //!
-//! Lines are in chronological order, so if dates have no year, a jump back by more than a month means a new year. [`Survey`] counts these
-//! jumps in the whole file, and [`Calendar`] counts back from the latest possible year of the last line.
+//! A `Survey` first collects statistics about a file's timestamps. `Calendar::new` uses them to choose the
+//! order of day, month and year in ambiguous dates such as `10/11/12` (`Misfit`). `Calendar::resolve_ns` then
+//! converts the timestamps one by one.
+//!
+//! Lines are in chronological order, so if dates have no year, a jump back by more than a month means a new
+//! year. The survey counts these jumps in the whole file, and the calendar counts back from the latest
+//! possible year of the last line. For example, a file that runs from `Dec 30` to `Jan 2` and was last
+//! written in January 2027 begins in 2026. Times without a date are handled in the same way, by counting
+//! days.
 
 use super::TimeSettings;
 use super::assumption::Assumption;
@@ -95,6 +102,7 @@ impl DateOrder {
 /// Counts year or day rollovers in a sequence of timestamps that omit the year or the day.
 #[derive(Clone, Debug)]
 struct PeriodCounter {
+    /// Length of a period, in the unit of the positions.
     length: i64,
     /// Times may go back this far without a new period.
     disorder_max: i64,
@@ -105,7 +113,7 @@ struct PeriodCounter {
 }
 
 impl PeriodCounter {
-    /// Counts years. Positions are days in months of 31 days.
+    /// Creates a counter of years. A position is the day of the year, counting 31 days for every month.
     fn years() -> Self {
         Self { length: 12 * 31, disorder_max: 31, last: None, passed: 0 }
     }
@@ -115,11 +123,13 @@ impl PeriodCounter {
         Self { length: DAY_NS, disorder_max: HOUR_NS, last: None, passed: 0 }
     }
 
-    /// Number of the period of the time at `position`.
+    /// Records the next time, which is at `position` within its period. Returns the number of periods since
+    /// the first time.
     fn next(&mut self, position: i64) -> i64 {
         if let Some(last) = self.last {
             if position < last - self.disorder_max {
                 self.passed += 1;
+            // A jump forward by almost a whole period is a late line from the previous period.
             } else if position > last + self.length - self.disorder_max {
                 self.passed -= 1;
             }
@@ -140,7 +150,8 @@ struct OrderEvidence {
     years: PeriodCounter,
 }
 
-/// How badly an order of dates fits a file. The fields are compared from top to bottom, and the least misfit wins.
+/// How badly a date order fits a file. The fields are compared from top to bottom, and the order with the
+/// smallest misfit wins.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 struct Misfit {
     invalid_dates: u64,
@@ -167,7 +178,8 @@ impl OrderEvidence {
         self.last_date = Some(date);
     }
 
-    /// Days since 1970 of the last date. With `may_lack_year` it gets the newest year that is possible before `latest_day`.
+    /// Returns the last date in days since 1970. If it has no year and `may_lack_year` is set, it gets the
+    /// newest year that does not put it after `latest_day`.
     fn newest_day(&self, latest_day: i64, may_lack_year: bool) -> Option<i64> {
         let date = self.last_date?;
         if date.year.is_some() || !may_lack_year {
@@ -232,7 +244,7 @@ impl Survey {
         }
     }
 
-    /// Whether all dates are valid in several orders.
+    /// Whether the date order is still ambiguous, because all dates are valid in more than one order.
     fn has_open_order(&self) -> bool {
         let is_numeric = |last: WrittenTime| {
             !matches!(
@@ -285,6 +297,7 @@ fn days_since_1970(year: i32, month: i32, day: i32) -> i64 {
     let year_of_era = year.rem_euclid(400);
     let month = i64::from((month + 9) % 12);
     let day_of_year = (153 * month + 2) / 5 + i64::from(day) - 1;
+    // An era of 400 years has 146,097 days, and 1970-01-01 is 719,468 days after 0000-03-01.
     era * 146_097 + year_of_era * 365 + year_of_era / 4 - year_of_era / 100 + day_of_year - 719_468
 }
 
@@ -376,7 +389,8 @@ impl Calendar {
         calendar
     }
 
-    /// Finds the day or year of the first line by counting back from the newest possible one of the last line.
+    /// Determines the day or year of the first line. The last line gets the latest possible one, and the
+    /// number of rollovers in the file is subtracted.
     fn count_back(&mut self, survey: &Survey) {
         let Some(last) = survey.last else { return };
         if last.layout == DateLayout::NoDate {
@@ -471,7 +485,7 @@ impl Calendar {
         }
     }
 
-    /// Unix nanoseconds of a local time in `zone`, or in that of the file.
+    /// Converts a local time to Unix nanoseconds, using `zone` or else the file's time zone.
     fn moment(&mut self, local_ns: i64, zone: Option<WrittenZone>) -> i64 {
         match zone {
             Some(WrittenZone::Offset(offset_s) | WrittenZone::Hours(offset_s)) => {

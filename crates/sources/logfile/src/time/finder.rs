@@ -1,8 +1,11 @@
 //! Finds the time in the lines of a file.
 //!
 //! Most programs write it at the start of a line. Others write a level, an address or a file name before it,
-//! or the line is a JSON object. Messages can contain times, too. A sample from the file shows which time is
-//! the line's own timestamp.
+//! or the line is a JSON object. Messages can contain times, too.
+//!
+//! `TimeFinder::learn` therefore examines a sample of the file. Each line votes for the place and layout of
+//! its first time (`first_time`), and `Sample::best_vote` picks the winner. `TimeFinder::find` uses the
+//! result to tell a line's own timestamp from other times in it.
 
 use super::assumption::Assumption;
 use super::calendar::{Date, days_between};
@@ -14,15 +17,16 @@ use crate::continuation::looks_like_continuation;
 
 /// Times are searched in this many bytes of a line.
 const SEARCHED_BYTES: usize = 512;
-/// A time that begins in this many bytes can have a word before it, such as a level.
+/// In a file whose times are usually at the start of the line, a time after a short prefix such as a level
+/// still counts if it begins within this many bytes.
 const HEAD_BYTES: usize = 40;
 /// Maximum number of words before such a time.
 const HEAD_WORDS_MAX: usize = 2;
 /// Maximum number of lines without a timestamp per line that has one, in a log whose entries begin with a date. Up to this ratio,
 /// the lines without a timestamp continue the entry before them.
 const UNTIMED_MAX: usize = 30;
-/// A number after the time that is the same in at least this many lines is certainly a zone. With fewer lines, reading it as a
-/// zone is reported as an assumption.
+/// A number after the time, such as `+07`, is certainly a zone offset if it is the same in at least this many
+/// lines. With fewer lines, reading it as one is reported as an assumption.
 const SURE_LINES: usize = 10;
 /// Prefixes of level names. Any other word before a timestamp is treated as message text.
 const LEVELS: &[&[u8]] = &[
@@ -75,10 +79,12 @@ struct Sample {
     has_other_mention: bool,
     /// The distinct numbers that could be zone offsets, and the number of lines that have such a number.
     zone_hours: (Vec<i32>, usize),
-    /// Lines that begin like a date with an unknown month, and the day of the last.
+    /// Number of lines that begin like a date with an unknown month name, and the day of the month in the
+    /// last such line.
     unknown_dates: usize,
     last_unknown_day: u8,
-    /// Lines whose month has another meaning in Croatian, and those with another month.
+    /// Number of lines whose month name means a different month in Croatian, and number of lines with any
+    /// other month name.
     shifted_months: usize,
     other_months: usize,
 }
@@ -91,12 +97,15 @@ impl TimeFinder {
             sample.add(&without_colors(line));
         }
         let has_only_mentions = sample.mentioned == sample.timed;
+        // A *mention* is a time inside a sentence. `are_rare` means that all times are mentions, and that at
+        // most half of the lines have one.
         let are_rare = has_only_mentions && sample.timed <= sample.untimed;
         // A single date, such as that of a build in a banner, says nothing about the other lines.
         let best = sample.best_vote().filter(|_| !are_rare || sample.has_other_mention);
         let mut assumptions = sample.assumptions();
         assumptions.extend((are_rare && best.is_some()).then_some(Assumption::Mentions));
-        // Where records begin with a date, the lines after it belong to them, however many there are.
+        // If records begin with a date, the lines without one belong to them, so many more such lines are
+        // tolerated.
         let has_headers =
             best.is_some_and(|(place, layout)| place == Place::Start && has_date_and_time(layout));
         let untimed_max = if has_headers { sample.timed * UNTIMED_MAX } else { sample.timed / 2 };
@@ -213,7 +222,8 @@ impl Sample {
         self.note_month(line, time.layout);
     }
 
-    /// Looks at the word with which a line like `lis 10 10:00:00 host` begins.
+    /// Examines the first word of a line such as `lis 10 10:00:00 host`, and counts month names that are
+    /// ambiguous or unknown.
     fn note_month(&mut self, line: &[u8], layout: DateLayout) {
         let length = line.iter().take_while(|byte| byte.is_ascii_alphabetic() || **byte >= 0x80).count();
         let (word, behind) = line.split_at(length);
@@ -234,7 +244,7 @@ impl Sample {
         }
     }
 
-    /// The place and layout of the times of lines.
+    /// Returns the place and layout that most likely belong to the lines' own timestamps.
     fn best_vote(&self) -> Option<(Place, DateLayout)> {
         let votes = |is_counted: fn(Place, DateLayout) -> bool| -> Vec<_> {
             let counted = self.votes.iter().filter(|(place, layout, _)| is_counted(*place, *layout));
@@ -309,7 +319,8 @@ fn words_in(text: &[u8]) -> usize {
     text.split(is_gap).filter(|word| !word.is_empty()).count()
 }
 
-/// The first time in a line, with its place.
+/// Returns the first plausible time in a line, with its place. Inside a line, a time with a full date takes
+/// precedence over an earlier one without.
 fn first_time(line: &[u8]) -> Option<(Place, WrittenTime)> {
     if line.first() == Some(&b'{')
         && let Some(time) = json::time_of(line)
@@ -406,8 +417,8 @@ pub(super) fn times_inside(line: &[u8], bytes: usize) -> impl Iterator<Item = (u
             {
                 at = start + length;
                 if line[start..at].contains(&b'=') {
-                    // The fields `date` and `time` may describe a booking, in a line that has a timestamp
-                    // too.
+                    // Fields named `date` and `time` may be application data, such as the time of a booking.
+                    // Skip them if the line has an ISO timestamp further on.
                     if words_in(&line[..start]) > 1 && has_iso_timestamp(&line[at..]) {
                         continue;
                     }
@@ -434,7 +445,7 @@ fn zone_in_field(text: &[u8]) -> Option<WrittenZone> {
     zone::parse(value.strip_prefix(b"\"").unwrap_or(value)).map(|(zone, _)| zone)
 }
 
-/// Whether `text` ends inside the parameters of a URL, where a client has chosen the time.
+/// Whether `text` ends at a parameter value in a URL's query string. A time there was chosen by a client.
 fn ends_in_query(text: &[u8]) -> bool {
     text.ends_with(b"=")
         && text.iter().rev().take_while(|byte| !b" \t\",;|".contains(byte)).any(|byte| *byte == b'?')

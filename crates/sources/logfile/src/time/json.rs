@@ -5,7 +5,8 @@ use super::zone::WrittenZone;
 use crate::json::members;
 use base::unit::SECOND_NS;
 
-/// Names of fields that hold the time of a line, in lower case. Where a line has several, the first of this list counts.
+/// Names of fields that hold the time of a line, in lower case. If a line has several, the one that comes
+/// first in this list is used.
 const FIELDS: &[&str] = &[
     "@timestamp",
     "timestamp",
@@ -58,13 +59,14 @@ const ATTRIBUTE_FIELDS: &[&str] = &["systemtime", "timecreated"];
 /// Maximum depth of nested objects to search.
 const DEPTH_MAX: usize = 4;
 
-/// The time of `line`, which begins with a brace: that of the object itself, otherwise of an object in it, as in exports of
-/// Elasticsearch (`_source`) and Splunk (`result`).
+/// Returns the time of `line`, a JSON object. Its own fields are tried first, and then nested objects, such
+/// as `_source` in exports from Elasticsearch and `result` in those from Splunk.
 pub fn time_of(line: &[u8]) -> Option<WrittenTime> {
     own_time_of(line).or_else(|| nested_time_of(line, 1))
 }
 
-/// The time in a field of `line` itself.
+/// Returns the time in a top-level field of `line`. A time without a date is combined with the field `date`,
+/// if there is one.
 pub fn own_time_of(line: &[u8]) -> Option<WrittenTime> {
     let time =
         best_time(line, |name| FIELDS.iter().position(|field| name.eq_ignore_ascii_case(field.as_bytes())))?;
@@ -72,7 +74,8 @@ pub fn own_time_of(line: &[u8]) -> Option<WrittenTime> {
     Some(date.map_or(time, |date| WrittenTime { ns: time.ns, zone: time.zone, ..date }))
 }
 
-/// The time in a field of `line` in which loggers put the time of a line.
+/// Returns the time in a top-level field of `line`, ignoring the `DATA_FIELDS`, which may hold application
+/// data.
 pub fn logged_time_of(line: &[u8]) -> Option<WrittenTime> {
     best_time(line, |name| {
         let rank = FIELDS.iter().position(|field| name.eq_ignore_ascii_case(field.as_bytes()))?;
@@ -144,7 +147,8 @@ fn time_in_value(value: &[u8], depth: usize) -> Option<WrittenTime> {
                 return parse(number).map(|(time, _)| time).filter(|time| time.layout == DateLayout::Unix);
             }
             let number: f64 = std::str::from_utf8(number).ok()?.parse().ok()?;
-            // Seconds, milliseconds, microseconds or nanoseconds; other numbers are durations.
+            // The number has an exponent. Try seconds, milliseconds, microseconds and nanoseconds; a number
+            // that is no plausible Unix time in any of these units is taken for a duration.
             let seconds = [1.0, 1e3, 1e6, 1e9].map(|unit| number / unit);
             let seconds = seconds.into_iter().find(|seconds| UNIX_SECONDS.contains(&(*seconds as i64)))?;
             let ns = (seconds * SECOND_NS as f64) as i64;

@@ -1,7 +1,12 @@
 //! Determines the timestamps of lines in a log that is still being written.
 //!
-//! A line that is appended while the agent tails the file was written just now, so its text can only refine that time. The exception is an
-//! unambiguous timestamp where the log format puts it, which is kept however old it is. Only pre-existing text is searched for timestamps.
+//! A *live* line is appended while the agent tails the file, so it was written just now (`of_live_line`). A
+//! timestamp is read only where the log format puts it, and is used if it is close to the clock. An older,
+//! unambiguous one is kept too, unless its age looks like a difference between time zones: a line without a
+//! zone that is almost exactly two hours old gets the time of reading instead.
+//!
+//! *Old* text was already in the file (`of_old_line`). Only this text is also searched for timestamps, at the
+//! place that `learn` has found in a sample.
 
 use super::calendar::{Calendar, Survey};
 use super::own::{OwnTime, TimePlace, own_time};
@@ -23,7 +28,8 @@ const ZONE_DIFFERENCE_NS_MAX: i64 = 26 * HOUR_NS;
 const DELAY_NS_MAX: i64 = 15 * SECOND_NS;
 /// Number of consecutive old timestamps that indicates that an old log is being copied into the file.
 const COPIED_LINES_MIN: u8 = 2;
-/// Lines of old text from which the place of times is learned, unless the first batch is larger.
+/// Learning the place of times stops once this many entries of old text have been sampled. A batch is always
+/// sampled in full.
 const SAMPLE_LINES_MAX: usize = 500;
 
 /// Whether `ts_ns` is too late for a line that is read at `now_ns`, as happens when its time zone is unknown.
@@ -95,7 +101,7 @@ pub struct LiveTimes {
     zone_lag: Option<ZoneLag>,
 }
 
-/// The age of live lines, if it equals the difference between two zones.
+/// The apparent age of live lines, if it equals a difference between two time zones.
 #[derive(Clone, Copy)]
 struct ZoneLag {
     lag_ns: i64,
@@ -146,7 +152,8 @@ impl LiveTimes {
         self.timed_entries * 2 >= self.sampled_entries
     }
 
-    /// Notes a line that was read before a restart. Its date helps to complete later ones, but no line inherits its time.
+    /// Records a line that was read before a restart. Its date helps to complete later dates, but no line
+    /// inherits its time.
     pub fn skip(&mut self, line: &[u8], now_ns: i64) {
         self.learned_time(line, now_ns);
     }
@@ -165,6 +172,7 @@ impl LiveTimes {
             return (now_ns, TimeOrigin::Reading);
         }
         let (copied_lines, copied_ns) = self.copied;
+        // Lines count as consecutive only if they are read less than a second apart.
         let copied_lines = if now_ns.saturating_sub(copied_ns) < SECOND_NS { copied_lines } else { 0 };
         let age_ns = ahead_ns.saturating_neg();
         let has_other_zone = time.written.zone.is_none()
@@ -198,7 +206,8 @@ impl LiveTimes {
         let line = without_colors(line);
         let (own, learned) = (self.time_in_format(&line, now_ns), self.learned_time(&line, now_ns));
         let (layout, place, ts_ns) = match (own, learned) {
-            // The sample has shown the order of day and month, and has removed any doubt.
+            // Prefer the learned reading, because the sample has settled the order of day and month and
+            // confirmed that this is a timestamp.
             (Some((own, _)), Some((layout, ts_ns))) if own.written.layout == layout => {
                 (layout, own.place, ts_ns)
             }
@@ -236,7 +245,8 @@ fn settings(zone: &TimeZone, latest_ns: i64) -> TimeSettings {
     TimeSettings { zone: zone.clone(), order: None, first_year: None, latest_ns }
 }
 
-/// Whether a line that appears to be `age_ns` old was more likely written just now in another time zone.
+/// Whether a line that appears to be `age_ns` old was more likely written just now in another time zone. That
+/// is assumed if the age is just above a multiple of 15 minutes, from 30 minutes to 26 hours.
 fn is_zone_difference(age_ns: i64) -> bool {
     // The clock of the writer may be a little ahead.
     let delay_ns = age_ns.saturating_add(SECOND_NS) % ZONE_STEP_NS;

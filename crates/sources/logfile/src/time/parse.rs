@@ -1,4 +1,9 @@
-//! Parses a time at the start of a text, in the spellings that programs write into their logs.
+//! Parses a time at the start of a text, in the formats that programs write into their logs.
+//!
+//! `parse` chooses a branch by the first character. `number_first` tells formats apart by the length of the
+//! first number and the character after it, such as `2026-` or `20/`. `word_first` handles weekdays, month
+//! names and klog headers. The result is a `WrittenTime`, which keeps the numbers of an ambiguous date such
+//! as `10/11/12` in their written order.
 
 use super::names;
 use super::zone::{self, WrittenZone};
@@ -19,7 +24,8 @@ pub enum DateLayout {
     ShortYear,
     /// Two numbers, month and day: `12-20`.
     TwoNumbers,
-    /// A month by name between two numbers: day and year in `20 Dec 26`, but something else and the day in `7 Dec 20`.
+    /// A month name between two numbers. They are the day and year in `20 Dec 26`, but an unrelated number
+    /// and the day in `7 Dec 20`.
     NameBetween,
     /// Only the time of day: `10:00:00`.
     NoDate,
@@ -60,7 +66,8 @@ const FIELD_BORDERS: [&str; 11] =
 const WEEKDAYS: [&[u8]; 7] =
     [b"monday", b"tuesday", b"wednesday", b"thursday", b"friday", b"saturday", b"sunday"];
 
-/// Parses the time that `text` begins with. Returns it with its length in bytes. Dates without a time of day are no times.
+/// Parses the time at the start of `text`, and returns it with its length in bytes. A date without a time of
+/// day is not accepted.
 pub fn parse(text: &[u8]) -> Option<(WrittenTime, usize)> {
     let mut cursor = Cursor { text, at: 0 };
     let time = match cursor.peek() {
@@ -100,7 +107,8 @@ impl Cursor<'_> {
         self.text.get(self.at..).unwrap_or_default()
     }
 
-    /// Reads digits. Returns their value and number, which is 0 without digits and for numbers that are too long.
+    /// Reads a run of digits, and returns its value and length. Both are 0 if there are no digits, or more
+    /// than 19.
     fn digits(&mut self) -> (i64, usize) {
         let start = self.at;
         let mut value = 0i64;
@@ -243,12 +251,15 @@ impl Cursor<'_> {
         if let Some(border) = FIELD_BORDERS.iter().find(is_next) {
             return Some(border.len());
         }
+        // Otherwise match a delimiter, with an optional closing quote before it, and an optional space and
+        // opening quote after it.
         let behind = |at: usize, byte: u8| at + usize::from(self.peek_at(at) == byte);
         let separator = behind(0, b'"');
         b",;|\t".contains(&self.peek_at(separator)).then(|| behind(behind(separator + 1, b' '), b'"'))
     }
 
-    /// A Unix time, with a fraction of seconds if it has ten digits.
+    /// Converts `number` into a Unix time. A `length` of 10, 13, 16 or 19 digits means seconds, milliseconds,
+    /// microseconds or nanoseconds. Seconds may be followed by a fraction.
     fn unix(&mut self, number: i64, length: usize) -> Option<WrittenTime> {
         let unit_ns = 10i64.pow(19 - length as u32);
         if !UNIX_SECONDS.contains(&(number / (SECOND_NS / unit_ns))) {
@@ -334,7 +345,7 @@ impl Cursor<'_> {
         let year = match (length, self.peek()) {
             (4, _) => number as i32,
             (2, next) if next != b':' && separator != b' ' => full_year(number as i32),
-            // `7 Dec 5 10:00:00`: the first number is no part of the date.
+            // `7 Dec 5 10:00:00`: the first number is not part of the date.
             (1, next) if next != b':' => {
                 let clock = self.clock_after_gap(separator)?;
                 return complete([0, month, number as i32], separator, clock);
@@ -410,7 +421,8 @@ impl Cursor<'_> {
         complete([year, month, day], separator, clock)
     }
 
-    /// Reads the year after a time of day, as in `Sun Dec 20 10:00:00 CET 2026`. It is 0 for other numbers.
+    /// Reads a year after the time of day, as in `Sun Dec 20 10:00:00 CET 2026`, or returns 0. A number
+    /// counts as the year only with a weekday, a zone abbreviation or a closing bracket.
     fn year_behind(&mut self, clock: &Clock, has_weekday: bool) -> i32 {
         let start = self.at;
         if self.skip(" ")
@@ -480,7 +492,8 @@ impl Cursor<'_> {
     fn clock(&mut self, date_separator: u8) -> Option<Clock> {
         let (first, length) = self.digits();
         let separator = self.peek();
-        // Otherwise `2026-12-20 3.14` would be a time.
+        // Dots are accepted only after a date with dashes or dots, and only with seconds. Otherwise
+        // `2026-12-20 3.14` would be a time.
         let may_have_dots = matches!(date_separator, b'-' | b'.') && separator == b'.';
         let (mut ns, has_seconds) = match length {
             6 => (packed_clock(first)?, true),

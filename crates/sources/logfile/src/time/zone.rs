@@ -179,6 +179,7 @@ fn offset(text: &[u8], may_be_short: bool) -> Option<(i32, usize)> {
     let (minutes, length) = match (text.get(3), number(3..5), number(4..6)) {
         (Some(b':'), _, Some(minutes)) => (minutes, 6),
         (_, Some(minutes), _) => (minutes, 5),
+        // All three digits are minutes. Subtract the part that `hours` adds below.
         (Some(b'0'..=b'9'), ..) if may_be_short => (number(1..4)? - hours * 60, 4),
         _ if may_be_short => (0, 3),
         _ => return None,

@@ -18,7 +18,7 @@ pub const POWER: u8 = 7;
 
 const RANGE_ITEMS_MAX: i64 = 100_000;
 
-/// Returns the precedence and meaning of an operator.
+/// Returns the precedence and the operation for an operator. A higher precedence binds more tightly.
 pub fn find(word: &str) -> Option<(u8, Operation)> {
     let (precedence, binary): (u8, Binary) = match word {
         "or" | "||" => return Some((1, Operation::Or)),
@@ -95,6 +95,7 @@ fn test_strings(
     Ok(Bool(!matches!((a, b), (Nil, _) | (_, Nil)) && test(a.bytes()?, b.bytes()?)?))
 }
 
+/// Implements `matches` for a pattern that is computed at run time, and is therefore compiled on every call.
 fn matches_computed(text: &[u8], pattern: &[u8]) -> Result<bool> {
     let regex = GoRegex::new(&String::from_utf8_lossy(pattern));
     Ok(regex

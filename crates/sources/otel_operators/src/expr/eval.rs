@@ -1,4 +1,7 @@
-//! Evaluates a parsed expression.
+//! Evaluates a parsed expression by walking its tree.
+//!
+//! Every step, and every value that it allocates, is charged against `WORK_BYTES_MAX` (`Scope::charge`).
+//! Values that are borrowed from the variables or from literals cost only the step.
 
 use super::Variables;
 use super::operand::Operand::{self, Array, Bool, Map, Nil};
@@ -16,7 +19,8 @@ pub const WORK_BYTES_MAX: usize = 64 << 20;
 /// Additional work that is charged for each step, in bytes.
 const STEP_BYTES: usize = 32;
 
-/// Combines the items of an array with the results of a predicate for them.
+/// Implements a function such as `filter` or `map`. It receives each item of the array, paired with the
+/// result of the predicate for that item.
 pub type Fold = fn(&mut dyn Iterator<Item = Result<(&Value, Value)>>) -> Result<Value>;
 
 pub const FOLDS: &[(&str, Fold)] = &[
@@ -34,6 +38,7 @@ pub const FOLDS: &[(&str, Fold)] = &[
     ("map", |results| results.map(|result| Ok(result?.1)).collect::<Result<_>>().map(Value::Array)),
 ];
 
+/// Yields the items whose predicate result equals `wanted`, and passes errors through.
 fn select<'v>(
     results: impl Iterator<Item = Result<(&'v Value, Value)>>,
     wanted: bool,
@@ -91,7 +96,8 @@ impl<'a> Scope<'a> {
         if self.work_bytes.get() > WORK_BYTES_MAX { Err(too_much_work()) } else { Ok(value) }
     }
 
-    /// The parser has checked the number of arguments.
+    /// Applies `operation`, evaluating its `arguments` only as needed. The parser has already checked their
+    /// number.
     fn apply(&self, operation: &'a Operation, arguments: &'a [Node]) -> Result<Operand<'a>> {
         let argument = |at: usize| self.eval(&arguments[at]);
         let flag = |at: usize| argument(at)?.flag();
@@ -148,6 +154,7 @@ impl<'a> Scope<'a> {
         }
     }
 
+    /// Evaluates `node` with the additional variable `name`. Its work is charged to this scope.
     fn eval_with(&self, name: &str, value: Operand<'_>, node: &Node) -> Result<Operand<'static>> {
         let binding = Binding { name, value, outer: self.variables };
         let inner = Scope { variables: &binding, work_bytes: self.work_bytes.clone() };
@@ -157,7 +164,7 @@ impl<'a> Scope<'a> {
     }
 }
 
-/// A negative index counts from the end.
+/// Resolves an index, which counts from the end if it is negative.
 fn position(index: i64, length: usize) -> i64 {
     if index < 0 { index + length as i64 } else { index }
 }

@@ -15,7 +15,8 @@ pub type Function = fn(&[Operand<'_>]) -> Output;
 
 type Output = Result<Operand<'static>>;
 
-/// Names, numbers of arguments, and code. The names of methods begin with a dot.
+/// The name, the allowed number of arguments and the implementation of each function. The names of methods
+/// begin with a dot.
 pub const FUNCTIONS: &[(&str, RangeInclusive<usize>, Function)] = &[
     ("env", 1..=1, |a| string(std::env::var(&*a[0].string()?).unwrap_or_default())),
     ("type", 1..=1, |a| string(a[0].type_name())),
@@ -90,12 +91,13 @@ fn unreadable(function: &str) -> Error {
     Error::invalid(format!("{function}() cannot convert its argument"))
 }
 
-/// Rejects a result before it is allocated.
+/// Fails if `count` items of `bytes` each would exceed the work limit. It is called before the result is
+/// allocated.
 fn check_size(count: usize, bytes: usize) -> Result<()> {
     if count.saturating_mul(bytes) > WORK_BYTES_MAX { Err(too_much_work()) } else { Ok(()) }
 }
 
-/// An absent or negative count is no limit.
+/// Converts an optional count into a limit. A missing or negative count means no limit.
 fn limit(count: Option<&Operand<'_>>) -> Result<usize> {
     Ok(usize::try_from(count.map_or(Ok(-1), Operand::int)?).unwrap_or(usize::MAX))
 }
@@ -119,7 +121,8 @@ fn trim(arguments: &[Operand<'_>]) -> Output {
 
 fn split(arguments: &[Operand<'_>]) -> Output {
     let (whole, separator) = (arguments[0].string()?, arguments[1].string()?);
-    // Rust finds an empty separator at both ends, too.
+    // Rust also matches an empty separator at both ends. Allow one extra part for the empty one at the start,
+    // and drop the empty parts.
     let count = limit(arguments.get(2))?.saturating_add(separator.is_empty().into());
     let parts = whole.splitn(count, &*separator).filter(|part| !part.is_empty() || !separator.is_empty());
     check_size(parts.clone().count(), size_of::<Value>())?;
@@ -150,6 +153,8 @@ fn join_host_port(arguments: &[Operand<'_>]) -> Output {
     string(if host.contains(':') { format!("[{host}]:{port}") } else { format!("{host}:{port}") })
 }
 
+/// Returns the minimum (`Ordering::Less`) or maximum (`Ordering::Greater`) of the arguments, including the
+/// items of arrays.
 fn extreme(arguments: &[Operand<'_>], wanted: Ordering) -> Output {
     let mut best = Nil;
     for argument in arguments {

@@ -60,6 +60,8 @@ fn token(rest: &str) -> Option<(Token<'_>, &str)> {
 
 fn number(rest: &str) -> Option<(Token<'_>, &str)> {
     let bytes = rest.as_bytes();
+    // A dot belongs to the number unless it starts the range operator, as in `1..5`. A sign belongs to it
+    // only after the `e` of an exponent.
     let belongs = |at: &usize| match bytes[*at] {
         b'.' => bytes.get(at + 1) != Some(&b'.'),
         b'+' | b'-' => matches!(bytes[at - 1], b'e' | b'E') && !rest.starts_with("0x"),
@@ -74,6 +76,7 @@ fn number(rest: &str) -> Option<(Token<'_>, &str)> {
     Some((Token::Literal(value), after))
 }
 
+/// Reads a string literal after its opening `quote`. Returns the token and the text after the closing quote.
 fn string(rest: &str, quote: char) -> Option<(Token<'_>, &str)> {
     let (mut out, mut letters) = (String::new(), rest.chars());
     loop {
@@ -86,6 +89,7 @@ fn string(rest: &str, quote: char) -> Option<(Token<'_>, &str)> {
             continue;
         }
         let escape = letters.next()?;
+        // Reads `count` more digits of a character code, whose value so far is `first`.
         let mut code = |first: u32, count: usize, radix: u32| {
             char::from_u32(
                 (0..count).try_fold(first, |sum, _| Some(sum * radix + letters.next()?.to_digit(radix)?))?,
@@ -97,7 +101,8 @@ fn string(rest: &str, quote: char) -> Option<(Token<'_>, &str)> {
             'u' => out.push(code(0, 4, 16)?),
             'U' => out.push(code(0, 8, 16)?),
             '0'..='3' => out.push(code(escape.to_digit(8)?, 2, 8)?),
-            // The control characters from 7 to 13. Any other escape is meant for a regular expression.
+            // These letters stand for the control characters 7 to 13, in order. Any other escape keeps its
+            // backslash, because it is meant for a regular expression.
             _ => match "abtnvfr".find(escape) {
                 Some(at) => out.push(char::from(7 + at as u8)),
                 None => out.extend(['\\', escape]),

@@ -1,4 +1,7 @@
-//! `uri_parser`.
+//! The `uri_parser` operator, which splits a URI into `scheme`, `user`, `host`, `port`, `path` and `query`.
+//!
+//! Empty parts are left out. The query becomes a map from each name to the list of its values: `?a=1&a=2`
+//! gives `{"a": ["1", "2"]}`.
 
 use crate::value::{Attributes, Value, map_of, pair, text};
 use base::{Error, Result};
@@ -47,6 +50,7 @@ fn parts(uri: &str) -> Option<Attributes> {
             map.extend([pair("host", text(host.trim_matches(['[', ']']))), pair("port", text(port))]);
         }
     }
+    // Only validate the escapes. The path stays percent-encoded.
     unescape(path)?;
     map.push(pair("path", text(utf8_percent_encode(path, ESCAPED_IN_PATH).to_string())));
     map.retain(|pair| !pair.value.text().is_empty());
@@ -65,6 +69,7 @@ fn parts(uri: &str) -> Option<Attributes> {
     Some(map)
 }
 
+/// Decodes percent escapes. Returns `None` if a `%` is not followed by two hexadecimal digits.
 fn unescape(text: &str) -> Option<Vec<u8>> {
     let is_escape = |rest: &str| rest.bytes().take(2).filter(u8::is_ascii_hexdigit).count() == 2;
     text.split('%').skip(1).all(is_escape).then(|| percent_decode_str(text).collect())

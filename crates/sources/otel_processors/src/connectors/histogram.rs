@@ -1,4 +1,7 @@
 //! Histograms of durations, with explicit or exponential buckets.
+//!
+//! An exponential histogram starts at the finest scale, `SCALE_MAX`. Whenever its values span more buckets
+//! than the layout allows, neighbouring buckets are merged in pairs, which lowers the scale by one.
 
 use base::unit::Period;
 use config::keys::Keys;
@@ -21,7 +24,7 @@ pub enum Layout {
 }
 
 impl Layout {
-    /// Reads bounds from the list `key`, and converts them to a unit of `unit_ns`.
+    /// Reads the bucket bounds from the list `key`, and expresses them in units of `unit_ns` nanoseconds.
     pub fn explicit(keys: &Keys, key: &str, unit_ns: f64) -> Self {
         let default = || DEFAULT_BOUNDS_MS.iter().map(|ms| Period(ms * 1_000_000)).collect();
         let bounds: Vec<Period> = keys.read(key).unwrap_or_else(default);
@@ -49,7 +52,7 @@ impl Layout {
     }
 }
 
-/// Counts of values that are not negative.
+/// A histogram of non-negative values.
 #[derive(Debug, Default)]
 pub struct Histogram {
     sum: f64,
@@ -61,7 +64,7 @@ pub struct Histogram {
 }
 
 impl Histogram {
-    /// Counts `value` as often as `weight` says.
+    /// Counts `value` `weight` times.
     pub fn observe(&mut self, layout: &Layout, value: f64, weight: u64) {
         self.sum += value * weight as f64;
         self.extremes =
@@ -72,6 +75,8 @@ impl Histogram {
             }
             Layout::Exponential(_) if value == 0.0 => &mut self.zeros,
             Layout::Exponential(_) => {
+                // At scale `s`, bucket `i` covers the values above `2^(i / 2^s)`, up to and including
+                // `2^((i + 1) / 2^s)`. Shifting the index right by one bit lowers the scale by one.
                 let finest = (value.log2() * f64::from(SCALE_MAX).exp2()).ceil() as i64 - 1;
                 self.counts.entry(finest >> self.halvings).or_default()
             }
@@ -92,7 +97,7 @@ impl Histogram {
         ends.map_or(0..0, |((first, _), (last, _))| *first..last + 1)
     }
 
-    /// Appends the sum and the buckets to a point of OTLP.
+    /// Appends the sum and the buckets to an encoded OTLP data point.
     pub fn put(&self, layout: &Layout, out: &mut Vec<u8>) {
         const SUM: u8 = 5;
         let count = |index: i64| self.counts.get(&index).copied().unwrap_or(0);
@@ -120,7 +125,7 @@ impl Histogram {
     }
 }
 
-/// Appends a field of eight bytes whose `number` is below 16.
+/// Appends a protobuf `fixed64` field. `number` must be below 16, so that the tag fits into one byte.
 pub fn put_fixed(out: &mut Vec<u8>, number: u8, bits: u64) {
     out.push(number << 3 | 1);
     out.extend(bits.to_le_bytes());

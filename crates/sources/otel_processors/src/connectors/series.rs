@@ -1,4 +1,8 @@
-//! The counters and histograms of a connector, by tenant and resource, within a limit on their memory.
+//! Holds the counters and histograms of a connector, by tenant and resource, within a memory limit.
+//!
+//! For each span, the connector looks up its resource with `SeriesTable::resource` and calls `observe`.
+//! `flush` encodes all series as OTLP requests. With delta temporality it then empties the table; otherwise
+//! it removes only the expired and surplus entries.
 
 use super::MetricsRequest;
 use super::histogram::{Histogram, Layout, put_fixed};
@@ -11,7 +15,7 @@ use wire::protobuf::{FieldReader, FieldValue, put_bytes, put_message, put_varint
 
 /// Estimated memory of a table, beyond which it gets no new series.
 const BYTES_MAX: usize = 128 << 20;
-/// Estimated memory of a series or resource beside its attributes, and of a bucket or exemplar.
+/// Estimated memory of a series or resource without its attributes, and of a bucket or exemplar.
 const ENTRY_BYTES: usize = 256;
 const PART_BYTES: usize = 40;
 /// A full table removes series that have not changed for this time.
@@ -33,7 +37,7 @@ pub struct Metric {
     pub layout: Option<Layout>,
 }
 
-/// Options of a table. Limits and times of 0 are off.
+/// Options of a table. A limit or expiry time of 0 is disabled.
 #[derive(Debug, Default)]
 pub struct Options {
     pub scope: &'static str,
@@ -47,7 +51,7 @@ pub struct Options {
     pub exemplars_max: usize,
     pub resource_expiry_ns: i64,
     pub series_expiry_ns: i64,
-    /// Samples lie this far in the past.
+    /// This duration is subtracted from the timestamps of the samples.
     pub offset_ns: i64,
 }
 
@@ -66,7 +70,8 @@ pub struct SeriesTable {
     options: Options,
     resources: IndexMap<(Option<Tenant>, Vec<u8>), Resource>,
     bytes: usize,
-    /// Observations and resources that found no room since the last flush.
+    /// Number of observations and resources that were dropped since the last flush because the table was
+    /// full.
     dropped: u64,
     flushed_ns: Option<i64>,
 }
@@ -214,7 +219,9 @@ impl Resource {
 }
 
 impl Metric {
+    /// Encodes this metric with the series `all` as an OTLP `Metric`.
     fn put(&self, all: &mut IndexMap<Vec<u8>, Series>, options: &Options, now_ns: i64, out: &mut Vec<u8>) {
+        // These are protobuf field numbers. Those in the second group depend on the type of the metric.
         let (name, unit, point, temporality, is_monotonic, start, time) = (1, 3, 1, 2, 3, 2, 3);
         let (data, attribute, count, exemplar) = match self.layout {
             None => (7, 7, 6, 5),

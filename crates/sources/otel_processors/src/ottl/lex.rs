@@ -26,7 +26,7 @@ const MARKS: &[&str] = &[
 /// Splits a statement.
 ///
 /// # Errors
-/// The place that cannot be read.
+/// An invalid token, which the message quotes.
 pub fn tokens(text: &str) -> Result<Vec<Token>> {
     let (mut found, mut rest) = (Vec::new(), text.trim_start());
     while !rest.is_empty() {
@@ -38,6 +38,7 @@ pub fn tokens(text: &str) -> Result<Vec<Token>> {
     Ok(found)
 }
 
+/// Reads the token at the start of the non-empty `text`, and returns it with its length in bytes.
 fn token(text: &str) -> Result<(Token, usize)> {
     let first = text.as_bytes()[0];
     if first == b'"' {
@@ -49,7 +50,8 @@ fn token(text: &str) -> Result<(Token, usize)> {
         });
         let end = end.ok_or_else(|| Error::invalid(format!("a text has no end: {text}")))?;
         let body = &text[1..=end];
-        // A sequence that is no escape, such as `\w`, is meant for a regular expression.
+        // A string with an unknown escape, such as `\w`, is meant for a regular expression, so only its
+        // quotes are unescaped.
         let plain = go::unescape(body, '"').unwrap_or_else(|| body.replace("\\\"", "\""));
         return Ok((Token::Text(plain), end + 2));
     }

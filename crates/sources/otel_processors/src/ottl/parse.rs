@@ -1,4 +1,8 @@
-//! Reads statements and conditions for a context.
+//! Parses OTTL statements and conditions for a context, by recursive descent.
+//!
+//! From the loosest to the tightest binding, the levels are `or` (`expression`), `and` (`conjunction`), `not`
+//! and comparisons (`comparison`), sums and products (`operation`), and `value`. Paths and function names are
+//! resolved while parsing, and patterns are compiled then.
 
 use super::call::{Argument, Call, Expression, Function};
 use super::compare::OPERATORS;
@@ -15,7 +19,7 @@ const DEPTH_MAX: usize = 50;
 /// Maximum number of operations in one sum or product.
 const OPERATIONS_MAX: usize = 100;
 
-/// A function that changes a record, and the condition under which it does.
+/// A call of a function that changes a record, with its optional `where` condition.
 #[derive(Clone, Debug)]
 pub struct Statement {
     text: String,
@@ -200,6 +204,7 @@ impl Parser {
             return Ok(Expression::Not(Box::new(self.negation()?)));
         }
         let left = self.operation(&["+", "-"])?;
+        // The first six `OPERATORS` are the comparisons.
         let comparison = OPERATORS[..6].iter().find(|(mark, _)| self.take(mark));
         match comparison {
             Some((_, operator)) => {
@@ -209,7 +214,8 @@ impl Parser {
         }
     }
 
-    /// Sums, or products within them.
+    /// Parses a left-associative chain of the operators in `marks`. The operands of a sum are products, and
+    /// those of a product are values.
     fn operation(&mut self, marks: &[&str]) -> Result<Expression> {
         let is_sum = marks.contains(&"+");
         let operand = |parser: &mut Self| if is_sum { parser.operation(&["*", "/"]) } else { parser.value() };
@@ -268,6 +274,7 @@ impl Parser {
         }
     }
 
+    /// Parses any index expressions after `value`, such as `["a"][0]`.
     fn part(&mut self, value: Expression) -> Result<Expression> {
         let keys = self.keys()?;
         Ok(if keys.is_empty() { value } else { Expression::Part(Box::new(value), keys) })
@@ -321,7 +328,8 @@ impl Parser {
         Ok(Expression::Map(entries))
     }
 
-    /// The arguments of a call, after its opening parenthesis.
+    /// Parses the arguments of a call, after its opening parenthesis. An argument is positional or named, as
+    /// in `depth = 2`. Names are compared ignoring case and underscores.
     fn call(&mut self, function: &'static Function) -> Result<Call> {
         let parameters: Vec<&str> = function.parameters.split_ascii_whitespace().collect();
         let name_of =
@@ -345,6 +353,7 @@ impl Parser {
                     Error::invalid(format!("{} has at most {} arguments", function.name, parameters.len()))
                 }
             })?;
+            // Skip the name and the `=`.
             self.at += 2 * usize::from(named.is_some());
             arguments[at] = self.argument(parameters[at]).map_err(|error| {
                 Error::invalid(format!("{}, argument {}: {error}", function.name, at + 1))
@@ -373,6 +382,7 @@ impl Parser {
         }
     }
 
+    /// Parses one argument. The prefix of `parameter` gives its kind; see `Function::parameters`.
     fn argument(&mut self, parameter: &str) -> Result<Argument> {
         let regex = |text: &str| GoRegex::new(text).map(|regex| Argument::Regex(Box::new(regex)));
         match parameter.as_bytes()[0] {

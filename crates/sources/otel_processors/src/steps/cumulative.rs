@@ -1,4 +1,8 @@
-//! `deltatocumulative`: adds up the points of sums and histograms with delta temporality.
+//! The `deltatocumulative` processor, which adds up the points of sums and histograms with delta temporality.
+//!
+//! Each stream, identified by a hash (`identity`), keeps its running total. `accumulate` adds that total to
+//! an incoming point, and stores the result as the new total: the deltas 3 and 2 become 3 and 5. Late points,
+//! and points beyond the limits, are dropped. `sweep` removes stale streams.
 
 use super::Processor;
 use super::settings::Settings;
@@ -22,7 +26,7 @@ const IS_MONOTONIC: u32 = 3;
 const DELTA: u64 = 1;
 const CUMULATIVE: u64 = 2;
 
-/// Fields of histogram points.
+/// Field numbers in histogram points. `SIGNS` has those of the positive and the negative buckets.
 const VALUE_SUM: u32 = 5;
 const BOUNDS: u32 = 7;
 const SCALE: u32 = 6;
@@ -30,7 +34,7 @@ const ZERO_COUNT: u32 = 7;
 const SIGNS: [u32; 2] = [8, 9];
 const ZERO_THRESHOLD: u32 = 14;
 
-/// Buckets of one sign, above which an exponential histogram gets a lower scale.
+/// Maximum number of buckets per sign. An exponential histogram that needs more gets a lower scale.
 const BUCKETS_MAX: i64 = 160;
 const STATE_BYTES_MAX: usize = 128 << 20;
 const SWEEP_INTERVAL_NS: i64 = 60 * SECOND_NS;
@@ -171,7 +175,8 @@ impl Processor for DeltaToCumulative {
     }
 }
 
-/// Hashes `texts` and the attributes of `record`, whatever their order, below `parent`.
+/// Hashes `parent`, `texts` and the attributes of `record` into an id. The order of the attributes does not
+/// matter.
 fn identity(parent: u128, texts: &[&[u8]], record: Option<&mut Record<'_>>, scratch: &mut Vec<u8>) -> u128 {
     scratch.clear();
     scratch.extend(parent.to_le_bytes());
@@ -213,8 +218,9 @@ impl Stream {
     }
 }
 
+/// Adds the running `total` to the delta `point`, which also takes over the total's start time.
 fn add_total(point: &mut Record<'_>, total: &mut Record<'_>, kind: u32) {
-    // A histogram with other bounds starts again from zero.
+    // A histogram whose bounds have changed restarts from zero.
     if kind == HISTOGRAM && fixed_values(point, BOUNDS) != fixed_values(total, BOUNDS) {
         return;
     }
@@ -247,7 +253,8 @@ fn align(one: &mut Record<'_>, other: &mut Record<'_>) {
         (indexes().min().unwrap_or(0), indexes().max().unwrap_or(0))
     };
     let mut scale = histograms[0].scale.min(histograms[1].scale);
-    // Indexes have about 32 bits, and each round removes one.
+    // Lower the scale until the buckets of both histograms fit. This ends, because indexes have about 32 bits
+    // and each round removes one.
     while [span(0, scale), span(1, scale)].iter().any(|(first, last)| last - first >= BUCKETS_MAX) {
         scale -= 1;
     }
@@ -272,13 +279,16 @@ impl Exponential {
         }
     }
 
-    /// Returns the indexes at a lower or equal `scale`, and the counts, of the buckets that are not empty.
+    /// Returns the index and count of each non-empty bucket. The indexes are converted to `scale`, which must
+    /// not exceed the histogram's own.
     fn buckets(&self, sign: usize, scale: i64) -> impl Iterator<Item = (i64, u64)> {
         let (buckets, shift) = (&self.signs[sign], (self.scale - scale).min(63));
         let indexed = (i64::from(buckets.offset as i32)..).zip(&buckets.counts);
         indexed.filter(|(_, count)| **count > 0).map(move |(index, count)| (index >> shift, *count))
     }
 
+    /// Rewrites `point` with the given scale and bucket offsets. If `zero_threshold` is higher than its own,
+    /// buckets that start below it move into the zero count.
     fn write(&self, point: &mut Record<'_>, scale: i64, offsets: [i64; 2], zero_threshold: f64) {
         let lower_bound = |index: i64| (index as f64 * (-scale as f64).exp2()).exp2();
         let is_widened = zero_threshold > self.zero_threshold;

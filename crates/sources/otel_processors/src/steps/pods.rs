@@ -1,4 +1,9 @@
-//! `k8sattributes`: adds facts about the pod that has sent something to its resource.
+//! The `k8sattributes` processor, which adds metadata about the sending pod to each resource.
+//!
+//! The pod is looked up in a shared `PodTable` by IP address, UID, or namespace and name
+//! (`PodAttributes::find`). The table holds discovery labels, from which `value_of` derives attributes such
+//! as `k8s.deployment.name`; these are called *facts* here. Attributes that the resource already has are
+//! never overwritten.
 
 mod filter;
 
@@ -23,7 +28,7 @@ use wire::otlp::value::AnyValue;
 /// Prefix of the labels that discovery gives to pods.
 const META: &str = "__meta_kubernetes_";
 const POD_IP: &str = "k8s.pod.ip";
-/// Time for which a pod is known after it has gone.
+/// Time for which a deleted pod is remembered.
 const GONE_GRACE: Duration = Duration::from_secs(120);
 
 /// Facts that are added unless the settings name others.
@@ -38,7 +43,7 @@ const DEFAULT_FACTS: &[&str] = &[
     "container.image.tag",
 ];
 
-/// Regular expression for the keys of annotations that name attributes.
+/// Regular expression for the keys of annotations that define resource attributes.
 const ANNOTATED: &str = "resource.opentelemetry.io/(.*)";
 
 const HARMLESS: Harmless = &[
@@ -51,7 +56,7 @@ const HARMLESS: Harmless = &[
     ),
 ];
 
-/// Objects besides pods that settings ask for.
+/// The Kubernetes metadata that a processor's settings require.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct PodNeeds {
     /// Labels or annotations of namespaces.
@@ -86,7 +91,7 @@ impl PodNeeds {
         }
     }
 
-    /// Everything that either asks for.
+    /// Combines two sets of needs into one that satisfies both.
     pub fn and(self, other: Self) -> Self {
         Self {
             wait: self.wait.max(other.wait),
@@ -158,12 +163,12 @@ impl PodTable {
         self.0.read().is_listed
     }
 
-    /// Whether a pod has `address` for itself.
+    /// Whether a pod is known by `address`. Host-network pods and finished pods are not.
     pub fn has_address(&self, address: IpAddr) -> bool {
         self.find(&address.to_string()).is_some()
     }
 
-    /// Labels of discovery of the pod `name`.
+    /// Returns the discovery labels of the first container of the pod `name`.
     pub fn named(&self, namespace: &str, name: &str) -> Option<Labels> {
         self.find(&format!("{namespace}/{name}"))?.first().cloned()
     }
@@ -182,13 +187,14 @@ fn fact<'l>(labels: &'l Labels, name: &str) -> Option<&'l str> {
 pub struct PodAttributes {
     pods: PodTable,
     filter: PodFilter,
-    /// Ways to find the pod, in this order. All sources of one must match.
+    /// The rules for finding the pod, tried in order. All sources of a rule must identify the same pod.
     associations: Vec<Vec<Source>>,
     facts: Vec<String>,
-    /// Labels and annotations, each with the name of its attribute.
+    /// Pairs of the discovery label that holds a Kubernetes label or annotation, and the attribute that it
+    /// becomes.
     extracted: Vec<(String, String)>,
     patterns: Vec<NamePattern>,
-    /// Whether attributes are added that annotations of the pod name.
+    /// Whether the pod's `resource.opentelemetry.io/*` annotations become attributes.
     has_annotated: bool,
     passes_through: bool,
 }
@@ -199,7 +205,7 @@ struct NamePattern {
     /// JSON pointer to these labels or annotations within the original names, such as `/pod/labels`.
     place: String,
     regex: GoRegex,
-    /// Name of the attribute, with groups of the expression.
+    /// Template for the attribute's name, which can refer to capture groups of `regex`.
     tag: String,
 }
 
@@ -297,7 +303,8 @@ impl PodAttributes {
         })
     }
 
-    /// The pod that a source names. A name needs its namespace.
+    /// Returns the pod that `source` identifies with `value`. A pod name and a namespace each need the other,
+    /// which `key` looks up.
     fn find_by(
         &self,
         source: &Source,
@@ -376,7 +383,8 @@ fn is_known(name: &str) -> bool {
         )
 }
 
-/// Returns the value of the attribute `name` for the pod to which `container` belongs.
+/// Returns the value of the attribute `name` for the pod to which `container` belongs. `has_one` says that
+/// `container` is certainly the sender, which the container's name, id and image require.
 fn value_of(name: &str, container: &Labels, has_one: bool) -> Option<String> {
     let get = |name: &str| fact(container, name).map(str::to_owned);
     let kind = fact(container, "pod_controller_kind").unwrap_or_default();

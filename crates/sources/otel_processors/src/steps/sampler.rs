@@ -1,4 +1,10 @@
-//! `probabilistic_sampler`: keeps a share of spans and log records, the same ones on every host.
+//! The `probabilistic_sampler` processor, which keeps a share of spans and log records, the same ones on
+//! every host.
+//!
+//! Each item has a 56-bit *randomness* value, usually derived from its trace id, and is kept if that value is
+//! at least the rejection *threshold*. Keeping 25% means a threshold of 0.75 × 2^56. A threshold of 0 keeps
+//! everything, and `NEVER` keeps nothing. The threshold is recorded in each kept item that has a randomness
+//! value, so that later samplers can take it into account.
 
 mod state;
 
@@ -34,7 +40,7 @@ pub struct Sampler {
     hash_seed: u32,
     /// Whether items without an id are removed.
     fails_closed: bool,
-    /// Whether log records are chosen by `from_attribute` also where they have a trace.
+    /// Whether log records are sampled by `from_attribute` even if they have a trace id.
     prefers_attribute: bool,
     from_attribute: String,
     priority: String,
@@ -81,6 +87,8 @@ impl Sampler {
         let arrived = state::read(item, is_span);
         let is_hashed = self.mode == Mode::HashSeed;
         let randomness = arrived.randomness.filter(|_| !is_hashed).or_else(|| self.randomness(item, is_span));
+        // A priority of 0 drops the item. Any other priority keeps a span, and is the sampling percentage for
+        // a log record.
         let threshold = match priority {
             Some(0.0) => NEVER,
             Some(_) if is_span => 0,
@@ -102,6 +110,9 @@ impl Sampler {
         is_kept
     }
 
+    /// Returns the threshold for an item that an earlier sampler kept with the threshold `arrived`.
+    /// `Proportional` multiplies the two probabilities, `Equalizing` takes the lower one, and `HashSeed`
+    /// ignores the earlier one.
     fn threshold(&self, arrived: u64) -> u64 {
         let ratio = f64::from(self.percent.min(100.0)) / 100.0;
         match self.mode {
@@ -111,6 +122,8 @@ impl Sampler {
         }
     }
 
+    /// Converts a sampling probability into a threshold, rounded to `precision` significant hexadecimal
+    /// digits.
     fn rounded_threshold(&self, probability: f64) -> u64 {
         let exact = NEVER.saturating_sub((probability * NEVER as f64).round() as u64);
         // Leading digits 0 or f are not significant.
@@ -119,6 +132,8 @@ impl Sampler {
         (exact + unit / 2) / unit * unit
     }
 
+    /// Derives the randomness from the trace id, or from `from_attribute` of a log record. Returns `None` if
+    /// the item lacks that value.
     fn randomness(&self, item: &mut Record<'_>, is_span: bool) -> Option<u64> {
         let trace = item.text(if is_span { 1 } else { 9 });
         let has_trace = trace.iter().any(|byte| *byte != 0);

@@ -18,7 +18,7 @@ impl Settings {
         result.ok_or_else(|| Error::bug("the settings were rejected without a reason"))
     }
 
-    /// Opens a section. Its findings stay in `keys`.
+    /// Wraps a section. Its errors are collected in `keys`.
     pub fn open(keys: Keys) -> Self {
         Self(keys)
     }
@@ -32,7 +32,7 @@ impl Settings {
         self.check("", read(self))
     }
 
-    /// Notes an error for `key`, so that reading can go on.
+    /// Returns the value of `result`, or records its error for `key` so that reading can continue.
     pub fn check<T>(&self, key: &str, result: Result<T>) -> Option<T> {
         result.map_err(|error| self.0.refuse(key, error.message())).ok()
     }

@@ -1,4 +1,8 @@
-//! The metrics of each kind of object.
+//! The metrics of each kind of Kubernetes object.
+//!
+//! Most metrics are rows in `KINDS`, which name a field by its JSON pointer and say how to read it
+//! (`Reading`). `Kind::measure` applies these rows to an object, and adds the metrics of containers and
+//! nodes, which need code of their own.
 
 use crate::json::{at, container_id, items, named, quantity, text};
 use crate::metrics::{Catalog, Metric, Resource, Table, gauge, sum};
@@ -16,13 +20,14 @@ enum Reading {
     Quantity,
     /// A map of quantities, with one point for each.
     Amounts,
-    /// Maps a word to its index in the list plus the first number. Words that are not in the list map to the second number.
+    /// `Code(words, first, other)` maps a word to `first` plus its index in `words`, and any other value to
+    /// `other`.
     Code(&'static [&'static str], i64, i64),
     /// Emits a point for each listed state. The point of the current state has the value 1.
     States(&'static [&'static str]),
 }
 
-/// Metrics with the JSON pointers of their fields.
+/// The name and definition of each metric, with the JSON pointer of its field and the way to read it.
 type Fields = &'static [(&'static str, Metric, &'static str, Reading)];
 
 pub struct Kind {
@@ -248,6 +253,7 @@ impl Reading {
             }
             Amounts => {
                 for (name, amount) in value.as_object().into_iter().flatten() {
+                    // Quotas such as `limits.cpu` are reported in millicores.
                     let scaled = |amount: f64| {
                         if name.ends_with(".cpu") { (amount * 1e3).round() } else { amount.ceil() }
                     };

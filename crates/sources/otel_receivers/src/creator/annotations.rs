@@ -49,6 +49,7 @@ impl Discovery {
             "pod.container" => ("logs", text(&endpoint["container_name"]).to_owned()),
             _ => return None,
         };
+        // An annotation for this port or container takes precedence over one for the whole pod.
         let hint = |key: &str| {
             let names = [format!("{PREFIX}.{signal}.{scope}/{key}"), format!("{PREFIX}.{signal}/{key}")];
             names.iter().find_map(|name| {
@@ -85,7 +86,8 @@ fn parse(annotation: &str) -> Result<Map<String, Value>> {
     }
 }
 
-/// Whether a text could read the environment, also by assembling the call from the results of backticks.
+/// Whether a text could read the environment, either by calling `env` or by assembling that call from the
+/// results of expressions in backticks.
 fn is_unsafe(text: &str) -> bool {
     let is_variable = |part: &str| {
         ["endpoint", "host", "port", "name", "container_name", "pod.name", "pod.namespace", "pod.uid"]
@@ -108,6 +110,8 @@ fn has_text(value: &Value, matches: &dyn Fn(&str) -> bool) -> bool {
     }
 }
 
+/// Returns the `filelog` settings for a container: the defaults, overridden by the annotation's `own`.
+/// `include` is always replaced, so that only this container's logs are read.
 fn log_settings(own: Map<String, Value>) -> Value {
     let operators = json!([{"id": "container-parser", "type": "container"}]);
     let mut settings = json!({"include_file_path": true, "include_file_name": false, "operators": operators});
@@ -117,6 +121,7 @@ fn log_settings(own: Map<String, Value>) -> Value {
     settings
 }
 
+/// Checks the scrape settings of an annotation, and returns the receiver's name with its final settings.
 /// Redirects are switched off, because they would let the pod choose any other address.
 fn scraper(kind: &str, mut settings: Map<String, Value>, address: &str) -> Result<(&'static str, Value)> {
     match kind {

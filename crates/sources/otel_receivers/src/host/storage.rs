@@ -30,6 +30,9 @@ pub fn disk(keys: &Keys, _: &mut Catalog) -> Measure {
     let filter = Filter::read(keys, "", "devices");
     Box::new(move |host, Scrape { system, .. }| {
         for line in host.read("diskstats")?.lines() {
+            // After the device's numbers and name, `diskstats` has four counters for reads and four for
+            // writes (operations, merges, sectors, milliseconds). They are followed by the pending
+            // operations, the busy time and the weighted time.
             let (device, [_, _, _, counts @ ..]) =
                 (line.split_ascii_whitespace().nth(2).unwrap_or_default(), numbers::<14>(line));
             if counts == [0; 11] || !filter.accepts(device) {
@@ -62,6 +65,7 @@ pub fn filesystem(keys: &Keys, _: &mut Catalog) -> Measure {
         let kinds = host.read("filesystems")?;
         // The lines of virtual file systems begin with `nodev`.
         let is_physical = |kind: &str| kind == "zfs" || kinds.lines().any(|line| line.trim() == kind);
+        // `names` caches the device name for each device number. `seen` removes duplicate mounts.
         let (mut names, mut seen, mut result) = (BTreeMap::new(), BTreeSet::new(), Ok(()));
         for mount in
             table.lines().filter_map(Mount::parse).filter(|mount| wants_all || is_physical(mount.kind))
@@ -107,6 +111,7 @@ impl<'t> Mount<'t> {
             return None;
         };
         let mut options = options.split(',').chain(more_options.split(','));
+        // A mount whose root is neither `/` nor its subvolume shows only a part of the file system.
         let is_whole =
             root == "/" || options.clone().any(|option| option.strip_prefix("subvol=") == Some(root));
         Some(Self {

@@ -1,4 +1,4 @@
-//! The last answer of a probe by HTTP: its metrics, and whether it is a success.
+//! Reads the final response of an HTTP probe, reports its metrics, and decides whether the probe succeeded.
 
 use super::PHASES;
 use crate::{Report, failed, regex, regexes};
@@ -16,15 +16,17 @@ use std::time::UNIX_EPOCH;
 /// Default limit on the size of a body that is kept in memory.
 const KEPT_BYTES_MAX: u64 = 16 << 20;
 
-/// The conditions of a module on an answer.
+/// The conditions that a probe module sets for the response.
 pub struct AnswerConditions {
     statuses: Vec<u16>,
     versions: Vec<String>,
-    /// Headers, each with whether it must match or must not.
+    /// Header conditions. The flag is `true` if the header must match the regex, and `false` if it must not.
     headers: Vec<(HeaderMatchConfig, GoRegex, bool)>,
     forbidden_texts: Vec<GoRegex>,
     required_texts: Vec<GoRegex>,
     compression: Compression,
+    /// Whether the body is kept in memory, to decompress it or match it against a regex. Otherwise it is only
+    /// counted.
     keeps_body: bool,
     body_bytes_max: u64,
 }
@@ -131,7 +133,11 @@ impl AnswerConditions {
         matched
     }
 
-    /// The body, if it is needed. `length` counts its bytes.
+    /// Reads the body and returns it decompressed, or empty if `keeps_body` is false. `length` receives its
+    /// size in bytes, capped at the limit, even after an error.
+    ///
+    /// `is_open_ended` means that the body ends when the connection closes. A missing TLS `close_notify` is
+    /// then not an error.
     async fn read(&self, mut body: Incoming, is_open_ended: bool, length: &mut u64) -> Result<Vec<u8>> {
         let (mut kept, max) = (Vec::new(), self.body_bytes_max);
         let too_long =
@@ -150,6 +156,7 @@ impl AnswerConditions {
                 kept.extend_from_slice(&bytes);
             }
         }
+        // Decompress up to one byte more than the limit, to detect a body that exceeds it.
         let (mut plain, beyond) = (Vec::new(), max.saturating_add(1));
         let read = match self.compression {
             Compression::None => return Ok(kept),

@@ -42,6 +42,8 @@ impl CookieJar {
 }
 
 impl Cookie {
+    /// Parses one `Set-Cookie` header of a response from `url`. Returns `None` if it is malformed, or if its
+    /// domain does not cover the host of `url`.
     fn parse(url: &Url, line: &str) -> Option<Self> {
         let (name, value) = line.split(';').next()?.split_once('=')?;
         let attribute = |wanted: &str| {
@@ -49,6 +51,7 @@ impl Cookie {
             parts.find(|(key, _)| key.trim().eq_ignore_ascii_case(wanted)).map(|(_, value)| value.trim())
         };
         let domain = attribute("domain").map(|name| name.trim_start_matches('.').to_lowercase());
+        // The default path is the directory of the request: `/a` for `/a/b`.
         let folder =
             url.path().rsplit_once('/').map(|(folder, _)| folder).filter(|folder| !folder.is_empty());
         let expiry = attribute("expires").and_then(|text| httpdate::parse_http_date(text).ok());
@@ -67,12 +70,15 @@ impl Cookie {
         cookie.is_for_host(url).then_some(cookie)
     }
 
+    /// Whether the host of `url` is the cookie's domain or, if the cookie includes subdomains, one of those.
     fn is_for_host(&self, url: &Url) -> bool {
         let before = url.domain().and_then(|name| name.strip_suffix(self.domain.as_str()));
         url.host_str() == Some(self.domain.as_str())
             || (self.includes_subdomains && before.is_some_and(|before| before.ends_with('.')))
     }
 
+    /// Whether the cookie is sent with a request to `url`. Paths match by whole segments: `/a` covers `/a/b`,
+    /// but not `/ab`.
     fn is_for(&self, url: &Url) -> bool {
         let rest = url.path().strip_prefix(self.path.as_str());
         self.is_for_host(url)

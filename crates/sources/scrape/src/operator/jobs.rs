@@ -1,4 +1,10 @@
-//! Builds the jobs for one operator object. Fields that translate to relabelling rules are extracted, and all others become job keys.
+//! Builds the scrape jobs for one Prometheus Operator object: a ServiceMonitor, PodMonitor, Probe or
+//! ScrapeConfig.
+//!
+//! `Source::endpoint`, `Source::probe` and `Source::scrape_config` remove from the spec the fields that
+//! translate to relabelling rules or service discovery. For example, `port: web` becomes a `keep` rule on the
+//! port name. `Source::job` then parses the remaining fields as the keys of a scrape config, and rejects any
+//! that it does not know.
 
 use super::MonitorKind;
 use base::{Error, Result};
@@ -12,7 +18,8 @@ use serde_json::{Map, Value, json};
 /// Maximum number of endpoints of a monitor. Each is a job with a client of its own.
 const ENDPOINTS_MAX: usize = 100;
 
-/// Fields with the keys of Prometheus.
+/// The fields of a spec, with the key names of a Prometheus configuration. `take`, `text` and `list` remove
+/// the field that they read.
 #[derive(Clone, Default)]
 struct Fields(Map<String, Value>);
 
@@ -25,7 +32,7 @@ impl Fields {
         self.0.remove(key).unwrap_or_default()
     }
 
-    /// A text or a number; empty if there is none.
+    /// Removes a string, number or boolean and returns it as text. The text is empty for a missing field.
     fn text(&mut self, key: &str) -> String {
         text(&self.take(key))
     }
@@ -77,7 +84,7 @@ impl Rules {
         }
     }
 
-    /// Does nothing for an empty value.
+    /// Sets the label `target` to a constant. Does nothing for an empty value.
     fn set(&mut self, target: &str, value: &str) {
         if !value.is_empty() {
             self.add("replace", &[], "(.*)", target, value);
@@ -88,7 +95,7 @@ impl Rules {
         self.add("keep", &[&meta(meta_label)], regex, "", "$1");
     }
 
-    /// Keeps the port of containers that has this name or number.
+    /// Keeps only the targets whose container port has this name or number.
     fn keep_container_port(&mut self, port: &Value) {
         match port {
             Value::String(name) => self.keep("pod_container_port_name", name),
@@ -186,6 +193,7 @@ impl Source<'_> {
             rules.add("drop", &[&meta("pod_phase")], "(Failed|Succeeded)", "", "$1");
         }
         let (port, target_port) = (fields.text("port"), fields.take("target_port"));
+        // `role` is the discovery role, and `owner` the kind of object whose label `job_label` names.
         let (role, owner) = match (self.kind, fields.text("service_discovery_role")) {
             (MonitorKind::Pod, _) => ("pod".to_owned(), "pod"),
             (_, role) if role.is_empty() => (self.config.service_discovery_role.clone(), "service"),
@@ -220,12 +228,14 @@ impl Source<'_> {
         }
         rules.copy_label(owner, &fields.text("job_label"), "job");
         rules.set("endpoint", &if port.is_empty() { text(&target_port) } else { port });
-        // Both mechanisms choose the same targets.
+        // The field is ignored, because both of its values select the same targets.
         fields.take("selector_mechanism");
         let discovery = self.discovery(&role, &mut fields);
         Ok(ScrapeConfig { kubernetes_sd_configs: vec![discovery], ..self.job(name, fields, rules)? })
     }
 
+    /// The job for a Probe. It scrapes the prober, and passes each static address or ingress URL as the
+    /// `target` parameter.
     fn probe(&self, name: String, mut fields: Fields) -> Result<ScrapeConfig> {
         let (mut prober, mut targets) =
             (Fields::of(fields.take("prober")), Fields::of(fields.take("targets")));
@@ -274,6 +284,8 @@ impl Source<'_> {
         Ok(ScrapeConfig { kubernetes_sd_configs: discovery, ..self.job(name, fields, rules)? })
     }
 
+    /// The job for a ScrapeConfig. Kubernetes discovery without an `api_server` gets the connection settings
+    /// of the operator configuration.
     fn scrape_config(&self, name: String, mut fields: Fields) -> Result<ScrapeConfig> {
         let mut rules = Rules::new();
         rules.set("job", &fields.text("job_name"));
@@ -320,7 +332,9 @@ impl Source<'_> {
         discovery
     }
 
-    /// The job with the keys in `fields`. Its own rules come after `rules` and those of the configuration.
+    /// Parses the remaining `fields` as a job. Its relabelling rules run in this order: `rules`, those
+    /// configured for this kind of object, the object's own, and last the rule for
+    /// `enforced_namespace_label`.
     fn job(&self, job_name: String, fields: Fields, mut rules: Rules) -> Result<ScrapeConfig> {
         let job = ScrapeConfig::from_value(fields.0.into()).map_err(|error| match error.mismatch() {
             // The list of all known keys would bury the reason.

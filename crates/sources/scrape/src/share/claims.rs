@@ -1,4 +1,8 @@
-//! The targets that each node has, and the order in which nodes own a target.
+//! Decides which node of a cluster scrapes a target that several nodes have discovered.
+//!
+//! Nodes exchange their lists of targets (`Claims`). Each node computes the same `Rank` for every node that
+//! claims a target, and the node with the lowest rank owns it. A list is sent again only if the peer's digest
+//! of it is out of date.
 
 use super::Exchange;
 use crate::endpoint::Endpoint;
@@ -52,12 +56,17 @@ impl Claims {
     }
 }
 
-/// A node's rank among the nodes that have a target. The lowest rank owns the target, so it has an owner even if no node is fit.
+/// A node's rank among the nodes that have a target. The lowest rank owns the target, so it has an owner even
+/// if no node is fit.
+///
+/// Fields compare in order: fit nodes come first, then those that have not handed the target on, then the
+/// highest hash.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 struct Rank {
     is_unfit: bool,
     is_handed_on: bool,
-    /// Rendezvous hashing, as for all work that nodes divide: a node that comes or goes moves only its own targets.
+    /// Rendezvous hashing, as for all work that nodes divide: when a node joins or leaves, only its own
+    /// targets move.
     weight: Reverse<u64>,
 }
 
@@ -68,7 +77,8 @@ impl Rank {
 }
 
 struct Peer {
-    /// The peer's claims. `None` until the peer has learned that this node does not have them.
+    /// The peer's claims. `None` until the peer sends them, which it does once it learns that this node lacks
+    /// them.
     claims: Option<Claims>,
     /// Digest of the peer's copy of this node's claims.
     known_digest: Option<u64>,
@@ -80,13 +90,15 @@ struct Peer {
 pub struct PeerClaims(BTreeMap<Arc<str>, Peer>);
 
 impl PeerClaims {
-    /// Takes a request or an answer of another node.
+    /// Records a request or a response from another node. If it carries no claims, the previous ones are
+    /// kept.
     pub fn note(&mut self, Exchange { node, claims, known_digest }: Exchange) {
         let claims = claims.or_else(|| self.0.remove(&node)?.claims);
         self.0.insert(node, Peer { claims, known_digest, heard_at: Instant::now() });
     }
 
-    /// The message of the node `own_name` with the claims `own` for the node `name`.
+    /// Builds the message from this node (`own_name`) to the node `name`. It includes the claims `own` only
+    /// if that node lacks them.
     pub fn exchange_for(&self, name: &str, own_name: Arc<str>, own: &Claims) -> Exchange {
         let peer = self.0.get(name);
         let is_known = peer.is_some_and(|peer| peer.known_digest == Some(own.digest));

@@ -1,4 +1,5 @@
-//! Gives the entries of a file or command their times, and warns if these do not fit the clock.
+//! Takes the timestamps of a file's or command's entries from their text, and warns if they disagree with the
+//! clock.
 
 use crate::LineAge;
 use crate::decisions::READING_TIME;
@@ -10,11 +11,12 @@ use std::sync::Arc;
 
 /// Lines that stay this far behind the clock probably come from a host whose clock is wrong.
 const LAG_NS_MAX: i64 = 25 * MINUTE_NS;
-/// Time in which the lag of a backlog shrinks noticeably, and that of new lines does not.
+/// How long the lag is watched before a warning. In this time the lag of a backlog shrinks noticeably, while
+/// that of new lines does not.
 const LAG_WATCH_NS: i64 = 10 * SECOND_NS;
 const FIX: &str = "if the log is written in another time zone, set TZ for the agent or use a timestamp stage with a location";
 
-/// The times of one source.
+/// The state for parsing the timestamps of one source.
 pub struct SourceTimes {
     times: LiveTimes,
     age: LineAge,
@@ -80,6 +82,8 @@ impl SourceTimes {
         }
     }
 
+    /// Whether the lag has stayed within half of `LAG_WATCH_NS` of the reference lag for at least
+    /// `LAG_WATCH_NS`. A larger change makes this line the new reference.
     fn is_lag_steady(&mut self, lag_ns: i64, now_ns: i64) -> bool {
         let (since_ns, earlier_lag_ns) = *self.watched_lag.get_or_insert((now_ns, lag_ns));
         if (lag_ns - earlier_lag_ns).abs() > LAG_WATCH_NS / 2 {

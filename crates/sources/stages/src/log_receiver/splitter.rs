@@ -1,4 +1,8 @@
 //! Splits the bytes of a file or a connection into the bodies of log records.
+//!
+//! `Splitter::split` decodes the input to UTF-8 and then takes one record at a time: `cut` finds the
+//! boundary, `cut_within_limit` applies `max_log_size`, and `body` trims the text. Positions refer to the
+//! original input, so `encoded_length` converts each decoded length back.
 
 use super::{filled, is_on, regex};
 use base::unit::ByteSize;
@@ -9,7 +13,7 @@ use std::ops::Range;
 
 /// Default of `max_log_size`.
 const DEFAULT_BYTES: usize = 1 << 20;
-/// Longest record, whatever `max_log_size` says.
+/// Upper limit for `max_log_size`.
 const RECORD_BYTES_MAX: u64 = 16 << 20;
 /// Maximum number of records returned by one call. A record takes far more memory than a short line.
 const TOKENS_MAX: usize = 1024;
@@ -45,6 +49,7 @@ pub struct Splitter {
 /// The state of a splitter for one input.
 #[derive(Default)]
 pub struct SplitState {
+    /// Whether the next bytes are the rest of a truncated record, and are dropped up to the next boundary.
     is_in_truncated_record: bool,
 }
 
@@ -56,7 +61,7 @@ pub struct Token {
     pub body: Vec<u8>,
 }
 
-/// The body of the first record in a text, and the start of the next record.
+/// The byte range of the first record's body in a text, and the offset at which the next record starts.
 type Cut = (Range<usize>, usize);
 
 impl Splitter {
@@ -94,8 +99,8 @@ impl Splitter {
         }
     }
 
-    /// Returns the first complete records of `input`, and the number of bytes used. With `is_final`, the last record is complete.
-    /// Call it again with the rest until it uses nothing.
+    /// Returns the first complete records of `input`, and the number of bytes consumed. With `is_final`, the
+    /// end of the input also ends a record. Call it again with the remaining input until it consumes nothing.
     pub fn split(
         &self,
         input: &[u8],
@@ -123,6 +128,8 @@ impl Splitter {
         (tokens, start)
     }
 
+    /// Cuts the first record and limits its body to `bytes_max`. The excess is skipped if `truncates` is set,
+    /// and otherwise becomes the next record. Returns `None` if more input is needed.
     fn cut_within_limit(&self, text: &[u8], is_final: bool, state: &mut SplitState) -> Option<Cut> {
         let cut = self.cut(text).or_else(|| is_final.then_some((0..text.len(), text.len())));
         if cut.is_none() && text.len() <= self.bytes_max {
@@ -134,17 +141,21 @@ impl Splitter {
             return cut;
         }
         let limit = body.start + self.bytes_max;
+        // Step back by up to three bytes so that no UTF-8 character is split.
         let end =
             (body.start + 1..=limit).rev().take(4).find(|at| !is_continuation(text[*at])).unwrap_or(limit);
         Some((body.start..end, cut.filter(|_| self.truncates).map_or(end, |(_, next)| next)))
     }
 
+    /// Finds the first record in `text`, regardless of its size. Returns `None` if its end has not arrived
+    /// yet.
     fn cut(&self, text: &[u8]) -> Option<Cut> {
         match &self.boundary {
             Boundary::Newline => cut_line(text),
             Boundary::Start(pattern) => {
                 let mut matches = pattern.find_all(text);
                 let first = matches.next()?;
+                // Text before the first start pattern is a record of its own.
                 if first.start() > 0 {
                     return Some((0..first.start(), first.start()));
                 }
@@ -201,6 +212,8 @@ fn is_utf16(encoding: Encoding) -> bool {
 /// Returns how many bytes at the start of `input` were decoded to `text`.
 fn encoded_length(text: &[u8], input: &[u8], encoding: Encoding) -> usize {
     if is_utf16(encoding) {
+        // A character that takes four bytes in UTF-8 is a surrogate pair in UTF-16. Every other one takes two
+        // bytes.
         let characters = text.iter().filter(|byte| !is_continuation(**byte));
         return characters.map(|byte| if *byte >= 0xf0 { 4 } else { 2 }).sum::<usize>().min(input.len());
     }

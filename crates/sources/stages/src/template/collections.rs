@@ -9,6 +9,8 @@ use template::{Function, TEXT_BYTES_MAX, Value, function, int, text, too_long};
 /// Maximum length of the list that `until` returns.
 const NUMBERS_MAX: i64 = 100_000;
 
+/// The functions. Each entry gives the name, the types of the fixed parameters, the type of any variadic
+/// ones, and the implementation.
 #[rustfmt::skip]
 pub const FUNCTIONS: &[Function] = &[
     function("list", &[], Some(Any), |_, args| Ok(list(args))),
@@ -132,11 +134,15 @@ fn has(items: &[Value<'_>], wanted: &Value<'_>) -> bool {
     items.iter().any(|item| identity(item) == wanted)
 }
 
+/// Implements `pick` (`keeps_named`) and `omit`. The first argument is the dictionary, and the others are
+/// keys.
 fn select<'a>(args: &[Value<'a>], keeps_named: bool) -> Result<Value<'a>> {
     let names = texts_of(&args[1..]);
     Ok(Value::map(pairs(&args[0])?.iter().filter(|(key, _)| names.contains(key) == keeps_named).cloned()))
 }
 
+/// Looks up a path of keys in nested dictionaries: `dig "a" "b" "default" $dict` is `$dict.a.b`, or
+/// `"default"` if a key is missing.
 fn dig<'a>(args: &[Value<'a>]) -> Result<Value<'a>> {
     let [path @ .., default, root] = args else { return Ok(Value::Nil) };
     let mut value = root;

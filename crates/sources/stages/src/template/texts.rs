@@ -7,6 +7,8 @@ use base::{Error, Result};
 use template::Type::{Any, Int, Text};
 use template::{Context, Function, LOKI_FUNCTIONS, Value, function, go, int, text};
 
+/// The functions. Each entry gives the name, the types of the fixed parameters, the type of any variadic
+/// ones, and the implementation.
 #[rustfmt::skip]
 pub const FUNCTIONS: &[Function] = &[
     function("atoi", &[Text], None, |_, args| Ok(Value::Int(text(args, 0).parse().unwrap_or(0)))),
@@ -66,13 +68,16 @@ fn quoted<'a>(args: &[Value<'_>], quote: fn(&str) -> String) -> Result<Value<'a>
     joined(&texts_of(args).iter().map(|text| quote(text)).collect::<Vec<_>>(), " ")
 }
 
-/// Go takes a negative count for no limit.
+/// Converts a count to a limit. As in Go, a negative count means no limit.
 fn limit(count: i64) -> usize {
     usize::try_from(count).unwrap_or(usize::MAX)
 }
 
+/// Splits `text` into at most `count` parts. An empty separator splits it into characters.
 fn split<'t>(text: &'t str, separator: &str, count: i64) -> Vec<&'t str> {
     if separator.is_empty() {
+        // Rust yields an empty part before the first character, so ask for one part more and remove the empty
+        // ones.
         return text
             .splitn(limit(count).saturating_add(1), "")
             .filter(|part| !part.is_empty())
@@ -82,6 +87,7 @@ fn split<'t>(text: &'t str, separator: &str, count: i64) -> Vec<&'t str> {
     text.splitn(limit(count), separator).collect()
 }
 
+/// Builds the dictionary that `split` and `splitn` return, with the keys `_0`, `_1` and so on.
 fn numbered<'a>(parts: &[&str]) -> Value<'a> {
     Value::map(parts.iter().enumerate().map(|(at, part)| (format!("_{at}"), Value::text((*part).to_owned()))))
 }
@@ -156,6 +162,7 @@ fn parse_url<'a>(url: &str) -> Value<'a> {
         .strip_prefix("//")
         .map_or(("", rest), |rest| rest.split_at(rest.find('/').unwrap_or(rest.len())));
     let (userinfo, host) = authority.rsplit_once('@').unwrap_or(("", authority));
+    // Remove the port. A colon inside the brackets of an IPv6 address, as in `[::1]`, does not begin one.
     let hostname =
         host.rsplit_once(':').filter(|(_, port)| !port.ends_with(']')).map_or(host, |(name, _)| name);
     let decoded = |text| percent_encoding::percent_decode_str(text).decode_utf8_lossy();

@@ -1,10 +1,12 @@
 //! Chooses which samples of an interval to keep. A sample is kept where linear interpolation would give a wrong result:
 //!
-//! - the ends, and the samples around gaps and other irregular distances;
-//! - both sides of each fall, unless the series is known to be a gauge, since a counter was reset there;
-//! - both sides of each step, up or down; of too many steps, those whose loss would matter most;
-//! - both sides of every change of a state such as `up`, because no query for a state finds a value between two states;
-//! - the least and the greatest sample, and those with which the average stays right, unless it is known to be a counter.
+//! - the first and last samples, and those around gaps and other irregular spacing;
+//! - both sides of each decrease, which may be a counter reset, unless the series is known to be a gauge;
+//! - both sides of each step, up or down, or only of the most significant steps if there are too many;
+//! - both sides of every change of a state such as `up`, because a value between two states would match no
+//!   query for a state;
+//! - the minimum, the maximum and the samples needed to preserve the average, unless the series is known to
+//!   be a counter.
 //!
 //! The number of steps is limited, because slow counters would otherwise hardly shrink. No samples are added to preserve a counter's
 //! average, because the buckets of a classic histogram would then change slope at different times.
@@ -18,8 +20,8 @@ use model::segment::{COUNT_MAX, SPACING_MIN_NS};
 /// A gauge with at most this many decreases in an interval keeps them all, because some sources declare their counters as gauges.
 const GAUGE_FALLS_MAX: usize = 2;
 
-/// A step is a change between two samples that is more than so many times the median change in its interval. In a series that is
-/// mostly constant, that is every change.
+/// A step is a change between two samples that exceeds this multiple of the median change in its interval. In
+/// a series that is mostly constant, every change is a step.
 const STEP_FACTOR: f64 = 10.0;
 
 /// An interval may keep one step per period of this length. Without a limit, a slow counter would hardly shrink.
@@ -41,7 +43,7 @@ const AVERAGE_ERROR_MAX: f64 = 0.01;
 /// Pairs of samples are tried for correcting the average only up to this many candidates. With more, a single sample usually suffices.
 const PAIR_SEARCH_MAX: usize = 64;
 
-/// Returns the ascending positions of the samples that remain of `line`, which is not empty.
+/// Returns the ascending indexes of the samples of `line` to keep. `line` must not be empty.
 pub fn choose(line: &[Point], metric_type: Option<MetricType>, resolution: Resolution) -> Vec<usize> {
     let mut kept = vec![0, line.len() - 1];
     if !resolution.is_legacy {
@@ -94,7 +96,9 @@ fn add_irregular(line: &[Point], kept: &mut Vec<usize>) {
     }
 }
 
-/// Returns the position of the inner sample at which `part` must be split, or `None` if it needs no split.
+/// Returns the index of the inner sample at which `part` must be split, or `None` if it needs no split. That
+/// is the middle if `part` is too long or too dense for a segment, and otherwise the sample furthest from
+/// even spacing.
 fn least_regular(part: &[Point]) -> Option<usize> {
     let [first, _, .., last] = part else { return None };
     let distances = last.position - first.position;
@@ -158,9 +162,11 @@ fn weighted_median(values: &mut [(f64, f64)]) -> f64 {
     median.map_or(0.0, |(value, _)| *value)
 }
 
-/// Chooses at most `count` of the ascending `steps`, of which there are more than that. It keeps the steps around the levels with
-/// the most weight, so that a long outage stays among many single failures. A level is the samples between two steps. Its weight
-/// is the sum of their distances from the mean.
+/// Chooses at most `count` of the ascending `steps`, which must number more than `count`.
+///
+/// The steps divide the line into levels. A level's weight is the sum of its samples' distances from the
+/// mean. The steps at both ends of the heaviest levels are kept, so that one long outage survives among many
+/// single failures.
 fn weightiest_steps(line: &[Point], steps: &[usize], count: usize) -> Vec<usize> {
     let mean = line.windows(2).map(|pair| area(&pair[0], &pair[1])).sum::<f64>() / length(line);
     let weigh = |at: usize| (line[at].value - mean).abs() * weight(line, at);
@@ -175,10 +181,12 @@ fn weightiest_steps(line: &[Point], steps: &[usize], count: usize) -> Vec<usize>
     kept.flat_map(|(_, edges)| edges).copied().filter(|edge| (1..line.len()).contains(edge)).collect()
 }
 
-/// Adds samples to the ascending `kept` until the average is within [`AVERAGE_ERROR_MAX`].
+/// Adds samples to the ascending `kept` until the average of the interpolated line is within
+/// [`AVERAGE_ERROR_MAX`] of the original average. Averages are compared as areas below the lines.
 fn add_balances(line: &[Point], kept: &mut Vec<usize>) {
     let values = || line.iter().map(|point| point.value);
     let spread = values().fold(f64::MIN, f64::max) - values().fold(f64::MAX, f64::min);
+    // The sum of the original samples after `pair[0]`, up to and including `pair[1]`.
     let sum_after_first = |pair: &[Point]| area(&pair[0], &pair[1]) + (pair[1].value - pair[0].value) / 2.0;
     let magnitude: f64 = line.windows(2).map(|pair| sum_after_first(pair).abs()).sum();
     let allowed = AVERAGE_ERROR_MAX * magnitude.min(spread * length(line));
@@ -196,7 +204,8 @@ fn add_balances(line: &[Point], kept: &mut Vec<usize>) {
 /// Returns the sample and the area that it adds. If no sample comes closer to that goal, alone or with a second one, the sample
 /// that changes the area most is chosen, because it also changes what the other samples would add.
 fn balance(line: &[Point], kept: &[usize], missing: f64, allowed: f64) -> Option<(usize, f64)> {
-    // The areas of samples between different kept ones add up.
+    // Each candidate is (index, area that it adds, index of the kept sample before it). Two candidates' areas
+    // can be added only if they lie in different gaps between kept samples.
     let mut candidates: Vec<(usize, f64, usize)> = Vec::new();
     for pair in kept.windows(2) {
         let (start, end) = (&line[pair[0]], &line[pair[1]]);
@@ -209,6 +218,7 @@ fn balance(line: &[Point], kept: &[usize], missing: f64, allowed: f64) -> Option
             (least, best) = ((missing - added).abs(), Some((at, added)));
         }
     }
+    // No single sample is close enough, so try pairs. Only the first sample of the best pair is returned.
     if least > allowed && candidates.len() <= PAIR_SEARCH_MAX {
         for &(at, added, part) in &candidates {
             let others = candidates.iter().filter(|other| other.2 != part);

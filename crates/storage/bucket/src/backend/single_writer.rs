@@ -22,6 +22,7 @@ const ARRIVAL_TIME_MAX: Duration = Duration::from_secs(900);
 const KEPT_BYTES_MAX: usize = 1 << 20;
 const KEPT_PUTS_MAX: usize = 32;
 
+/// The lock that serialises the writers of one name. It holds the last put if that got no response.
 type Slot = Arc<Mutex<Option<UnansweredPut>>>;
 
 /// The names that are being created or are reserved.
@@ -50,6 +51,8 @@ impl SingleWriter {
             Err(error) => return Err(error),
         }
         let own_hash = xxh3_128(&bytes);
+        // If a put with other content may still arrive, send that content again instead of ours. If it was
+        // not kept, fail.
         let (hash, bytes) = match &*unanswered {
             Some(earlier) if earlier.hash != own_hash => {
                 let source = "an earlier put of this name got no answer, and may still arrive".into();
@@ -62,6 +65,8 @@ impl SingleWriter {
         };
         let was_kept = unanswered.as_ref().is_some_and(|earlier| earlier.content.is_some());
         let content = (was_kept || has_room && bytes.len() <= KEPT_BYTES_MAX).then(|| bytes.clone());
+        // Record the put before sending it, so that the name stays reserved if the upload fails or is
+        // cancelled.
         *unanswered = Some(UnansweredPut { sent_at: Instant::now(), hash, content });
         backend.upload(path, bytes, PutMode::Overwrite).await?;
         *unanswered = None;
@@ -77,7 +82,8 @@ impl SingleWriter {
         }
     }
 
-    /// The slot of `path`, and whether its content may be kept.
+    /// Returns the slot of `path`, and whether there is room to keep the content of another put. Also removes
+    /// the slots that are neither in use nor reserved.
     fn slot(&self, path: &Path) -> (Slot, bool) {
         let is_reserved = |slot: &Slot| {
             slot.try_lock()

@@ -82,13 +82,16 @@ impl Header {
     /// Range of the file with the chunks that contain `within`, as in [`chunk_mask`]. `None` if the file lacks one of them.
     pub fn locate(&self, within: &Range<usize>) -> Option<Range<usize>> {
         let wanted = chunk_mask(within);
+        // The file stores only the chunks in `mask`, in order, so a chunk's position is the number of set
+        // bits below its own.
         let earlier = self.mask & !(u64::MAX << wanted.trailing_zeros());
         let start = HEADER_BYTES + earlier.count_ones() as usize * STORED_CHUNK_BYTES;
         let end = self.file_bytes().min(start + wanted.count_ones() as usize * STORED_CHUNK_BYTES);
         (self.mask & wanted == wanted).then_some(start..end)
     }
 
-    /// Appends the bytes `within` of the page to `output`. `stored` has the bytes at [`Header::locate`]. `None` if they are damaged.
+    /// Verifies the chunks in `stored`, which was read from the range that [`Header::locate`] returned, and
+    /// appends the page's bytes `within` to `output`. Returns `None` if a chunk is damaged.
     pub fn extract(&self, within: &Range<usize>, stored: &[u8], output: &mut Vec<u8>) -> Option<()> {
         let mut stored = stored.chunks(STORED_CHUNK_BYTES);
         for number in within.start / CHUNK_BYTES..within.end.div_ceil(CHUNK_BYTES) {

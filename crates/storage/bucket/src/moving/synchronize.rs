@@ -1,4 +1,8 @@
 //! Makes the new bucket equal to the previous one, object by object.
+//!
+//! In each `Synchronizer::pass`, `plan` lists both buckets and chooses a `Task` for every object that may
+//! differ, and `perform` carries out the tasks concurrently. Small objects of equal size are compared by
+//! content. The result is remembered, so later passes skip them unless either copy has changed.
 
 use super::{FOLDER, target};
 use crate::Bucket;
@@ -13,7 +17,8 @@ use tokio::sync::Semaphore;
 use tokio::time::Instant;
 use xxhash_rust::xxh3::{xxh3_64, xxh3_128};
 
-/// Limits of the objects that are copied at the same time. A larger object is copied alone.
+/// Limits on the number and total size of the objects that are copied at the same time. An object above the
+/// size limit is copied alone.
 const OBJECTS_IN_FLIGHT: usize = 16;
 const KIB_IN_FLIGHT: u32 = 128 << 10;
 /// Size above which equal names and sizes prove equal content, because such objects are blocks. A smaller object may have been deleted
@@ -46,7 +51,7 @@ pub struct Synchronizer<'a> {
 #[derive(Clone, Copy)]
 struct ListingEntry {
     bytes: u64,
-    /// Hash of the time and the entity tag, which differ when the object is created again.
+    /// Hash of the modification time and the ETag, which change when the object is created again.
     version: u64,
 }
 
@@ -120,7 +125,8 @@ impl<'a> Synchronizer<'a> {
     /// The name, size and task of each object that may differ.
     async fn plan(&mut self) -> Result<Vec<(String, u64, Task)>> {
         let (mut originals, mut copies) = tokio::try_join!(list(self.previous), list(self.new))?;
-        // The new bucket may be a prefix within the previous one.
+        // The new bucket may be a prefix within the previous one. Its claim object reveals that prefix, whose
+        // objects must not be copied.
         let nested = originals
             .keys()
             .filter_map(|name| name.strip_suffix(target::CLAIM).filter(|root| root.ends_with('/')));

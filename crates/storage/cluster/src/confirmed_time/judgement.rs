@@ -1,4 +1,13 @@
-//! Decides which time is confirmed, from readings of the clocks and from evidence. It does no I/O. `docs/internals/design/retention.md#the-confirmed-time` has the reasons.
+//! Decides which time is confirmed, from this host's clocks and those of the object store and the peers. It
+//! does no I/O.
+//!
+//! Deletion by age uses the confirmed time, so that a wall clock which jumps ahead cannot delete data early.
+//! The confirmed time advances with the monotonic clock. The wall clock can be ahead of it by a *gap* (a
+//! pause between two boots, which no clock measured) or by a *step* (a jump seen while running). Running long
+//! enough confirms a gap, but not a large step. Other clocks can confirm or contradict both.
+//! `Judgement::observe` applies these rules to each reading.
+//!
+//! `docs/internals/design/retention.md#the-confirmed-time` has the reasons.
 
 use crate::peer_clocks::PeerClock;
 use base::clock::{Reading, TOLERANCE_NS};
@@ -32,8 +41,9 @@ const BEHIND_MAX_NS: i64 = HOUR_NS;
 /// other forward by their measurement errors.
 const GAIN_MIN_NS: i64 = MINUTE_NS;
 
-/// After a long pause between receive times, the later times count only once they span this long. It is shorter than every
-/// retention period, because the time between a pinned block and the retained ones also looks like a pause.
+/// After a long pause between the receive times of blocks, the later times are trusted only once they span
+/// this long. It is shorter than every retention period, because the time between a pinned block and the
+/// retained ones also looks like a pause.
 const SETTLED_NS: i64 = 12 * HOUR_NS;
 
 /// The times of other hosts, Unix nanoseconds.
@@ -50,7 +60,8 @@ pub struct Evidence {
 }
 
 impl Evidence {
-    /// `peers` were compared with this node's clock at `wall_ns`.
+    /// Builds the evidence from the object store's time and from `peers`, whose offsets are relative to this
+    /// node's wall clock `wall_ns`.
     pub fn new(bucket_ns: Option<i64>, peers: &[PeerClock], wall_ns: i64) -> Self {
         let sorted = |ahead_ns: fn(&PeerClock) -> i64| {
             let mut times: Vec<_> =
@@ -86,8 +97,10 @@ impl Evidence {
 pub struct Judgement {
     pub monotonic_ns: i64,
     pub wall_ns: i64,
+    /// The wall clock without its unconfirmed steps.
     pub steady_ns: i64,
-    /// Later than `wall_ns` after a step back, so that setting the clock right again does not count as a step forward.
+    /// The confirmed time. It stays later than `wall_ns` after a step back, so that correcting the clock
+    /// again does not count as a step forward.
     pub confirmed_ns: i64,
     /// Running time that counts towards the confirmation of the gap.
     pub waited_ns: i64,
@@ -102,7 +115,8 @@ impl Judgement {
         Self { monotonic_ns, wall_ns, steady_ns: wall_ns, confirmed_ns: wall_ns, waited_ns: 0, behind_ns: 0 }
     }
 
-    /// Begins without a record, from the times at which the blocks in the store were received.
+    /// Creates the first judgement of a server that has no recorded one, from the times at which the stored
+    /// blocks were received.
     pub fn from_store(now: Reading, receive_times_ns: Vec<i64>) -> Self {
         let earlier_ns =
             settled_time_ns(receive_times_ns).filter(|time_ns| now.wall_ns - time_ns > TOLERANCE_NS);
@@ -210,6 +224,7 @@ impl Judgement {
         self.steady_ns = self.steady_ns.min(self.wall_ns).max(self.confirmed_ns);
     }
 
+    /// Accepts a small step gradually, as clock drift. See `TIME_PER_CORRECTION`.
     fn follow_correction(&mut self, elapsed_ns: i64) {
         if self.step_ns() <= TOLERANCE_NS {
             let gain_ns = self.step_ns().min(elapsed_ns / TIME_PER_CORRECTION);
@@ -226,6 +241,8 @@ impl Judgement {
         }
     }
 
+    /// Counts running time towards the gap, and confirms the gap once there is enough. A gap above
+    /// `GAP_MAX_NS` is never confirmed this way.
     fn wait_for_gap(&mut self, elapsed_ns: i64) {
         if self.gap_ns() > GAP_MAX_NS {
             self.waited_ns = 0;
@@ -254,9 +271,11 @@ fn settled_time_ns(mut times_ns: Vec<i64>) -> Option<i64> {
 pub enum Cause {
     /// Another clock is behind the wall clock. The text names its owner, such as "the object store".
     Contradicted(&'static str),
+    /// The wall clock has jumped forward against the monotonic clock.
     Step,
     /// A gap that will be confirmed once the server has run long enough.
     Gap,
+    /// A gap that is too long for running time to confirm.
     LongGap,
 }
 

@@ -1,8 +1,9 @@
-//! How far the streams of each tenant are spread over the ingesters.
+//! Decides over how many ingesters the streams of each tenant are spread.
 //!
-//! A small tenant has one leader, so that a flush writes one block of it and not one per ingester. A tenant gets as many
-//! leaders as it keeps busy. Each distributor decides for itself from what it sees: where two of them differ, a stream has
-//! two leaders for a while, which costs bytes and no rows.
+//! A small tenant has one leader, so that a flush writes one block for it rather than one per ingester. A
+//! larger tenant gets as many leaders as it keeps busy. Each distributor decides from the traffic that it
+//! sees. If two distributors disagree, a stream has two leaders for a while, which costs space but loses no
+//! rows.
 
 use crate::member::Role;
 use crate::membership::MemberStatus;
@@ -53,8 +54,10 @@ impl Widths {
             (tenant.window_start, tenant.window_bytes) = (now, 0);
         }
         tenant.window_bytes += batch.bytes().len() as u64;
+        // Assume that every distributor receives as much as this one.
         let busy_leaders = tenant.window_bytes * distributors / (LEADER_BYTES_PER_S * WINDOW.as_secs());
         let needed = width_for(busy_leaders, view.ring().names().len() as u64);
+        // The width grows at once, but shrinks only after the load has been lower for `KEPT_FOR`.
         if needed >= tenant.width || now - tenant.needed_at >= KEPT_FOR {
             (tenant.width, tenant.needed_at) = (needed, now);
         }
@@ -62,7 +65,8 @@ impl Widths {
     }
 }
 
-/// Width that spreads a tenant over about `leaders` of all `ingesters`, or evenly over all of them.
+/// Returns the width for a tenant that keeps `leaders` ingesters busy: the base-2 logarithm, rounded down, or
+/// the full width if it needs all `ingesters`.
 fn width_for(leaders: u64, ingesters: u64) -> u32 {
     match leaders {
         0 | 1 => 0,

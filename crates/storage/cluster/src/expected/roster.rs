@@ -1,4 +1,8 @@
-//! The rules by which members enter and leave the record, without I/O.
+//! The rules by which members enter and leave the installation's record, without I/O.
+//!
+//! `Observations::update` follows gossip over time. `Observations::applied_to` derives the wanted roster from
+//! the stored one: it adds running members, marks those that have left and removes them after
+//! `LEFT_SAY_TIME`, and adds this node, which may replace a member that is down (`predecessor`).
 
 use crate::installation::{ExpectedMember, Roster};
 use crate::member::{Member, State};
@@ -21,7 +25,7 @@ pub(super) const LEFT_SAY_TIME: Duration = Duration::from_secs(3600);
 #[derive(Clone, Debug)]
 pub(super) struct Observations {
     started_ns: i64,
-    /// Members in the record as this process has first seen it.
+    /// The members in the record when this process first saw it.
     listed_at_start: Roster,
     /// Time at which this process has last read or changed the record.
     read_ns: i64,
@@ -71,8 +75,8 @@ impl Observations {
         self.read_ns = members.read(|_, now_ns| now_ns);
     }
 
-    /// Notes that the conclusions of `stored` are in the record. If the time for replacing a member had
-    /// passed by then, this node replaces none from now on.
+    /// Notes that the changes derived from the observations `stored` have been written to the record. If
+    /// `REPLACING_TIME` had passed by then, this node will no longer replace any member.
     pub fn note_stored(&mut self, stored: &Self) {
         if stored.joined_at.is_some_and(|at| stored.now >= at + REPLACING_TIME) {
             self.contemporaries = None;
@@ -119,7 +123,8 @@ impl Observations {
         let mut roster = stored.clone();
         for status in view.members().iter().filter(|status| !view.is_own(&status.member.name)) {
             let (member, before) = (&status.member, stored.get(&status.member.name));
-            // A member that was just forgotten or replaced seems healthy for a few more seconds, but sends no heartbeat.
+            // Require a heartbeat since the last read of the record, because a member that was just forgotten
+            // or replaced seems healthy for a few more seconds.
             let runs = status.is_healthy && member.state == State::Active && status.heard_ns > self.read_ns;
             if runs && before.is_none_or(|before| before.incarnation < member.incarnation) {
                 roster.insert(member.name.clone(), ExpectedMember::of(member, before));
@@ -147,8 +152,9 @@ impl Observations {
     /// left; after that, equal roles and an equal zone are preferred.
     fn predecessor(&self, own: &ExpectedMember, roster: &Roster, view: &View) -> Option<Arc<str>> {
         let contemporaries = self.contemporaries.as_ref().filter(|_| own.is_new)?;
-        // The record can list a later process before gossip announces it. Incarnations alone would rely on
-        // the clocks.
+        // Never replace a process that started after this one: the record can list it before gossip announces
+        // it. Incarnations depend on the clocks, so also check that it was not listed when this process
+        // started.
         let is_later = |name: &str, member: &ExpectedMember| {
             member.incarnation > own.incarnation
                 && self.listed_at_start.get(name).is_none_or(|first| first.incarnation != member.incarnation)

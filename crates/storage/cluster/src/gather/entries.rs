@@ -1,10 +1,12 @@
 //! Shares catalogue entries between nodes, so that queries work without the bucket.
 //!
-//! **An acknowledged row, or the entry that has it, is known to a quorum of ingesters.** A follower keeps its copy of a row
-//! until it has applied the catalogue entry. If no copy covers a row, the leader first makes other ingesters learn the entry:
-//! before it acknowledges a row that is only in a block, before it withdraws an announcement of copies, and before it leaves.
-//! The entries that the ingesters report are therefore sufficient, as long as fewer than a quorum of ingesters fail to report
-//! one.
+//! **A quorum of ingesters knows either an acknowledged row or the catalogue entry of the block that contains
+//! it.** A follower keeps its copy of a row until it has applied that entry. If no copy covers a row, the
+//! leader first sends the entry to other ingesters: before it acknowledges a row that is only in a block,
+//! before it withdraws an announcement of copies, and before it leaves.
+//!
+//! So the entries that the ingesters report are sufficient, as long as fewer than a quorum of ingesters fail
+//! to report one.
 
 use super::others::{first_answer, sharing_members};
 use super::{ANSWER_TIMEOUT, LOGS, Network, PROBE_TIMEOUT, message};
@@ -54,6 +56,8 @@ impl Network {
         unconfirmed: &BTreeSet<Arc<str>>,
     ) -> bool {
         let ingesters = || view.ingesters().map(|status| &status.member.name);
+        // `away` are the nodes that do not answer. `untold` are all nodes whose entry is unknown: those that
+        // are away or unconfirmed, and those that have returned without their former disk.
         let (mut all, mut away): (BTreeSet<_>, BTreeSet<_>) =
             (ingesters().collect(), silent.iter().collect());
         let mut untold: BTreeSet<_> = ingesters().filter(|name| unconfirmed.contains(*name)).collect();
@@ -114,7 +118,8 @@ impl Network {
         })
     }
 
-    /// Lets `stores` catch up with the other ingesters, if all of them report their entries.
+    /// Brings the catalogues of `stores` up to the newest entries of the other ingesters, provided that all
+    /// of those report their entries.
     async fn confirm_entries(&self, stores: [&dyn Recent; 3]) {
         let view = self.view.borrow().clone();
         if !self.are_entries_known(&view, &BTreeSet::new(), &BTreeSet::from([view.own_name().clone()])) {

@@ -9,7 +9,7 @@ use std::time::Duration;
 use tokio::time::Instant;
 use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 
-/// Time for which an ingester may be down before others write its rows to blocks.
+/// Time for which an ingester may be down before other nodes flush their copies of its rows.
 const AWAY: Duration = Duration::from_secs(20);
 /// Like `AWAY`, for an ingester that will not rejoin, because its node has another disk now or has left the cluster. Copies
 /// that are in flight arrive within this time.
@@ -52,6 +52,8 @@ impl Absences {
             let new = || Absence { since: Instant::now(), patience: AWAY, written: BTreeSet::new() };
             let mut absence = self.disks.remove(&disk.id).unwrap_or_else(new);
             absence.patience = if does_not_return(survey, &disk) { GONE } else { AWAY };
+            // Wait for copies in flight to arrive, then note the disks that hold no unflushed copies of any
+            // writerless or replayed log.
             if absence.since.elapsed() >= GONE {
                 let has_written = |store: &crate::report::StoreReport| {
                     store.copied.iter().all(|log| !orphans.contains(log) && !is_replayed(survey, log))
@@ -92,6 +94,8 @@ impl Absences {
     /// Whether `log` has permanently lost its writer, at least `delay` ago.
     pub fn is_abandoned(&self, log: &Arc<str>, delay: Duration) -> bool {
         let Some(since) = self.orphans.get(log) else { return false };
+        // The time that is left to wait for the writer. If the writer was never seen, it is counted from when
+        // the log was first found without one.
         let patience = match self.writers.get(log) {
             Some(disk) => match self.disks.get(disk) {
                 Some(absence) => absence.patience.saturating_sub(absence.since.elapsed()),
@@ -104,7 +108,8 @@ impl Absences {
         patience.is_zero() && since.elapsed() >= delay
     }
 
-    /// Disks that are gone and whose rows are all in blocks.
+    /// Returns the disks that are gone and whose rows are all in blocks. Returns none while any copies of
+    /// writerless or replayed logs are unflushed, or while a healthy ingester has not reported.
     pub fn released(&self, survey: &Survey, copies: usize) -> Vec<Disk> {
         let view = &survey.view;
         let has_answered = |status: &crate::membership::MemberStatus| {
@@ -150,7 +155,8 @@ fn does_not_return(survey: &Survey, disk: &Disk) -> bool {
     })
 }
 
-/// Returns how many of the `holders` have their turn to flush copies of `log` before the node `own_name`.
+/// Returns how many of the `holders` have their turn to flush copies of `log` before the node `own_name`. The
+/// order is a hash of the names, so all nodes agree on it.
 pub fn holders_before(log: &str, own_name: &str, holders: &[Arc<str>]) -> u32 {
     let rank = |name: &str| xxh3_64_with_seed(log.as_bytes(), xxh3_64(name.as_bytes()));
     holders.iter().filter(|name| rank(name) > rank(own_name)).count() as u32

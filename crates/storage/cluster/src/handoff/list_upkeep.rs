@@ -1,5 +1,5 @@
-//! Upkeep of the list of disks: reads the list, restores this disk's object, and publishes the reaches of
-//! disks.
+//! Maintains the bucket's list of disks: reads it, restores this disk's object, and publishes the confirmed
+//! log positions (`Reach`) of disks.
 
 use super::{Handoff, INTERVAL};
 use crate::disk_list::Listing;
@@ -55,6 +55,7 @@ impl Handoff {
         let is_unchanged = |(known, at): &(ChangeMark, Instant)| {
             mark.as_ref() == Some(known) && at.elapsed() < UNCHANGED_LIST_INTERVAL
         };
+        // Skip the listing if the change mark shows that the list is unchanged.
         if upkeep.read_at.is_some() && is_announced && upkeep.listed.as_ref().is_some_and(is_unchanged) {
             upkeep.read_at = Some(Instant::now());
             return;
@@ -68,6 +69,8 @@ impl Handoff {
                     // has lost the object.
                     self.replicator.announcements().repeat(has_lost_own).await;
                 }
+                // Stop waiting for released disks only after reading the catalogues, which list the blocks
+                // with their rows.
                 if removed.is_empty() || self.refresh().await {
                     removed.iter().for_each(|(node, disk)| self.members.release(node, disk));
                     (upkeep.read_at, upkeep.releases) = (Some(Instant::now()), releases);

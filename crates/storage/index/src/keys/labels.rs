@@ -1,4 +1,9 @@
-//! Label summary of a key index: the names and values of labels, each with the blocks that have it (`docs/internals/format/key-index.md`).
+//! Label summary of a key index: the names and values of labels, each with the blocks that have it
+//! (`docs/internals/format/key-index.md`).
+//!
+//! `LabelSummary::find` lists names or values without opening the blocks. The summary has size limits: if a
+//! label has too many values, only its name is kept, and if even the names do not fit, further blocks are
+//! recorded as unknown. `find` returns the blocks for which it has no complete answer.
 
 use base::{Error, Result};
 use model::varint;
@@ -15,7 +20,7 @@ const BYTES_MAX: usize = 4 << 20;
 /// Estimated size of a stored range.
 const RANGE_BYTES: usize = 4;
 
-/// Numbers of blocks, as ranges.
+/// A set of block numbers, stored as ranges.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct BlockSet(Vec<Range<u32>>);
 
@@ -70,7 +75,8 @@ impl FromIterator<u32> for BlockSet {
     }
 }
 
-/// Ranges of a stored [`BlockSet`].
+/// Decodes a stored [`BlockSet`]. Each range is the gap since the end of the previous range, followed by its
+/// length.
 fn ranges(mut bytes: &[u8]) -> impl Iterator<Item = Range<u32>> {
     let mut end = 0u32;
     std::iter::from_fn(move || {
@@ -81,7 +87,7 @@ fn ranges(mut bytes: &[u8]) -> impl Iterator<Item = Range<u32>> {
     })
 }
 
-/// Texts with their stored sets of blocks.
+/// Decodes the values of one label, each with its encoded set of blocks.
 fn values(mut bytes: &[u8]) -> impl Iterator<Item = (&str, &[u8])> {
     std::iter::from_fn(move || {
         Some((str::from_utf8(varint::take_bytes(&mut bytes)?).ok()?, varint::take_bytes(&mut bytes)?))
@@ -91,7 +97,7 @@ fn values(mut bytes: &[u8]) -> impl Iterator<Item = (&str, &[u8])> {
 /// A stored summary.
 #[derive(Clone, Copy, Debug)]
 pub struct LabelSummary<'b> {
-    /// Blocks of which nothing is known.
+    /// The encoded set of blocks whose labels are not listed.
     unknown: &'b [u8],
     names: &'b [u8],
 }
@@ -104,7 +110,7 @@ struct StoredName<'b> {
 }
 
 impl<'b> LabelSummary<'b> {
-    /// Checks a whole object.
+    /// Verifies the checksum of a stored summary.
     ///
     /// # Errors
     /// [`base::ErrorKind::Corrupt`].
@@ -210,7 +216,8 @@ impl SummaryWriter {
         self.unknown.push(number..number + 1);
     }
 
-    /// Adds the blocks of another summary. `numbers` has the new number of each, or `None` if it is left out.
+    /// Adds the contents of another summary. `numbers` maps each of its block numbers to the new number, or
+    /// to `None` if the block is left out.
     pub fn add_summary(&mut self, summary: LabelSummary<'_>, numbers: &[Option<u32>]) {
         // Ranges of old numbers that map to consecutive new numbers, each with its first new number.
         let mut pieces: Vec<(Range<u32>, u32)> = Vec::new();
@@ -221,6 +228,7 @@ impl SummaryWriter {
             }
         }
         let pieces = &pieces;
+        // Translates an encoded set: each range is intersected with the pieces that it overlaps, and shifted.
         let renumber = |blocks| {
             ranges(blocks).flat_map(move |range| {
                 let from = pieces.iter().skip(pieces.partition_point(|(olds, _)| olds.end <= range.start));

@@ -1,5 +1,10 @@
-//! A part of a key index is an object that holds the entries of one key range, split into segments, followed by a directory of the segments
-//! (`docs/internals/format/key-index.md`).
+//! Writes and reads a part of a key index: an object that holds the entries of one key range, split into
+//! segments, followed by a directory of the segments (`docs/internals/format/key-index.md`).
+//!
+//! An entry is a `u64` with a key in its high bits and a block number in its low `BLOCK_BITS`. A segment
+//! stores each entry as the Rice-coded difference from the previous key, followed by the block number. A
+//! lookup finds the segments of a key by binary search in the directory (`Directory::segments_of`) and
+//! decodes them from the start (`Segment::find`).
 
 use super::rice::{BitReader, BitWriter};
 use super::{BLOCK_BITS, PartMeta, block_of, stored_key};
@@ -48,8 +53,9 @@ impl PartWriter {
     pub fn add_segment(&mut self, entries: &[u64], blocks: usize) {
         let (Some(first), Some(last)) = (entries.first(), entries.last()) else { return };
         let (first, last, count) = (stored_key(*first), stored_key(*last), entries.len() as u64);
+        // The Rice parameter is the base-2 logarithm of the mean difference between keys.
         let (low_bits, block_bits) = (((last - first) / count).max(1).ilog2(), block_bits(blocks));
-        // The differences without their low bits add up to less than twice the number of entries.
+        // The unary parts add up to less than two bits per entry, and each ends with one more bit.
         let (start, bits_max) = (self.bytes.len(), entries.len() * (3 + low_bits + block_bits) as usize);
         self.bytes.resize(start + bits_max.div_ceil(8) + 8, 0);
         let (mut bits, mut before) = (BitWriter::new(&mut self.bytes[start..]), first);
@@ -142,6 +148,9 @@ pub struct Segment {
 }
 
 impl Segment {
+    /// Decodes a directory record, whose segment begins at the offset `start`. Its three words hold the first
+    /// key and the entry count, the last key and the Rice parameter, and the checksum and the end offset. The
+    /// first two are packed like entries.
     fn read(record: &[u8; RECORD_BYTES], start: u64) -> Self {
         let [first, last, end] = std::array::from_fn(|at| u64::from_le_bytes(record.as_chunks().0[at]));
         Self {

@@ -1,4 +1,8 @@
-//! Reads and writes the bit stream of a segment, least significant bit first: fixed-width numbers and Rice codes.
+//! Reads and writes the bit stream of a segment, least significant bit first: fixed-width numbers and Rice
+//! codes.
+//!
+//! A Rice code stores the high part of a number in unary and its `low_bits` lowest bits in binary. With 2 low
+//! bits, 11 = 2 × 4 + 3 is written as two zeros, a one, and 3 in two bits.
 
 /// Minimum number of valid bits that one peek returns, and maximum number of bits in one write.
 const WORD_BITS: u32 = 56;
@@ -24,6 +28,7 @@ impl<'b> BitWriter<'b> {
     fn put(&mut self, value: u64, bits: u32) {
         self.pending |= value << self.pending_bits;
         self.pending_bits += bits;
+        // Always write a whole word, then advance past its complete bytes only.
         self.bytes[self.len..self.len + 8].copy_from_slice(&self.pending.to_le_bytes());
         self.len += self.pending_bits as usize / 8;
         self.pending >>= self.pending_bits & !7;
@@ -100,6 +105,7 @@ impl<'b> BitReader<'b> {
             .then_some((difference, rest >> low_bits & ((1 << block_bits) - 1)))
     }
 
+    /// Takes one Rice code of any length. This is the slow path for entries that do not fit into one peek.
     #[inline]
     fn take_rice(&mut self, low_bits: u32) -> Option<u64> {
         let mut high = 0u64;

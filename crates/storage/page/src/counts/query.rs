@@ -1,4 +1,9 @@
-//! Answers requests that only count rows.
+//! Answers requests that only count rows from a page's `CountTable`, without reading the rows.
+//!
+//! The table counts rows by run, level and time cell. The request has a time grid of its own.
+//! `CountQuery::add_run` adds each cell of the table to the grid cell that contains it. If a table cell
+//! straddles a border of the grid or of the request's time range, its rows cannot be divided, and the caller
+//! must read them.
 
 use super::{CountAccumulator, CountTable};
 use crate::condition::Condition;
@@ -66,6 +71,7 @@ impl<'a> CountQuery<'a> {
         contents: &[Option<usize>],
         counts: &mut CountAccumulator,
     ) -> Option<()> {
+        // A run that lies within one grid cell needs only its statistics.
         if self.ignores_levels && self.grid.is_one_cell(stats.min_ns, stats.max_ns) {
             if self.contains(stats.min_ns, stats.max_ns)? {
                 counts.add(group, self.grid.cell_end_ns(stats.max_ns), stats.max_ns, [(0, stats.rows)]);
@@ -74,6 +80,7 @@ impl<'a> CountQuery<'a> {
         }
         let table = self.table?;
         let cells = table.cells_of(run as usize);
+        // Each round handles the table cells `from..to`, which lie in the grid cell that ends at `end_ns`.
         let (mut from, mut end_ns) = (0, i64::MIN);
         while let Some(cell) = cells.numbers.get(from) {
             let first_ns = cell.saturating_mul(table.width_ns).saturating_add(1).max(stats.min_ns);

@@ -1,4 +1,7 @@
-//! Decoded COUNTS section.
+//! The decoded COUNTS section of a page: its row counts by run, time cell and level.
+//!
+//! The counts of each run are kept cumulative, so that the rows in any range of cells take one subtraction.
+//! Cells with 3, 1 and 5 rows are stored as 3, 4 and 9, and the last two hold 9 - 3 = 6 rows.
 
 use super::{LEVELS_MAX, MINUTE_NS, NAMES_MAX, WIDTHS};
 use crate::hidden_rows::HiddenRows;
@@ -6,7 +9,8 @@ use base::{Error, Result};
 use model::varint;
 use std::ops::Range;
 
-/// Maximum number of cells of a merged table, from the first to the last cell of each merge group.
+/// Maximum number of cells of a merged table, counting every cell between the first and the last of each
+/// merge group, even empty ones.
 const MERGED_CELLS_MAX: usize = 1 << 14;
 
 /// Row counts of a page by run, time cell and level.
@@ -108,6 +112,8 @@ impl CountTable {
         self.cells_of(run as usize).totals.last().map_or(0, |total| u64::from(*total))
     }
 
+    /// Reads the cell numbers of each run: their count, the first number as a difference from the previous
+    /// run's first, and then the number of empty cells before each further one.
     fn take_cells(&mut self, input: &mut &[u8], run_rows: &[u32]) -> Result<()> {
         let mut last_first = 0i64;
         for rows in run_rows {
@@ -136,7 +142,7 @@ impl CountTable {
         for level in 0..stride {
             for run in 0..self.run_ends.len() as u32 {
                 let cells = self.cell_range(run);
-                // Most runs lack most levels.
+                // Most runs lack most levels, so skip a row of zero counts at once. Each zero takes one byte.
                 if let Some((counts, rest)) = input.split_at_checked(cells.len())
                     && counts.iter().fold(0, |bits, byte| bits | byte) == 0
                 {

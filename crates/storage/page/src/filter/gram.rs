@@ -40,7 +40,8 @@ fn lowercase(byte: u8) -> u8 {
     LOWERCASE[usize::from(byte)]
 }
 
-/// Calls `visit` with each id in `text`. It probes only every sixteenth byte until it finds one that may belong to an id.
+/// Calls `visit` with each id in `text`. An id has at least 16 bytes, so only every sixteenth byte is probed.
+/// The search expands in both directions from a byte that may belong to an id.
 pub fn for_each_id<'a>(text: &'a [u8], mut visit: impl FnMut(&'a [u8])) {
     let in_id = |at: usize| lowercase(text[at]) != 0;
     // No id begins before `start` and ends after it.
@@ -78,6 +79,7 @@ pub fn for_each_key(id: &[u8], mut visit: impl FnMut(u64)) {
         return visit(key_of_window(id));
     }
     const MASK: usize = WINDOW.next_power_of_two() - 1;
+    // Ring buffer with the hashes of the latest grams, indexed by the gram's position.
     let mut recent = [0u64; MASK + 1];
     let mut gram = 0u64;
     // Position of the last key; `None` before the first window is complete.
@@ -88,6 +90,8 @@ pub fn for_each_key(id: &[u8], mut visit: impl FnMut(u64)) {
         let hash = hash(gram);
         recent[position & MASK] = hash;
         let Some(start) = (position + 1).checked_sub(WINDOW) else { continue };
+        // While the last minimum is still in the window, only the new gram can replace it. Once it has left,
+        // search the whole window.
         let next = match least {
             Some(least) if least >= start => {
                 if hash >= recent[least & MASK] {
@@ -115,7 +119,9 @@ fn id_to_lowercase(id: u128) -> u128 {
     const fn each(byte: u8) -> u128 {
         u128::from_ne_bytes([byte; ID_BYTES_MIN])
     }
-    // All bytes are ASCII, so no sum carries into the next byte.
+    // The first sum sets the top bit of each byte that is at least `A`, and the second that of each byte
+    // above `Z`. All bytes are ASCII, so no sum carries into the next byte. Shifted right by two, the top bit
+    // becomes the lower-case bit 0x20.
     let upper = (id + each(0x80 - b'A')) & !(id + each(0x7f - b'Z')) & each(0x80);
     id | upper >> 2
 }
@@ -126,8 +132,8 @@ fn key_of_window(id: &[u8; ID_BYTES_MIN]) -> u64 {
     (0..WINDOW).map(|at| hash((id >> (8 * at)) as u64 & GRAM)).fold(u64::MAX, u64::min)
 }
 
-/// Keys of all ids in `needle`. Each text that contains the needle has all of them. Empty if the needle has no run of id bytes
-/// that is long enough and has a digit.
+/// Returns the keys of all ids in `needle`. Every text that contains the needle has all of these keys. The
+/// list is empty if the needle has no run of id bytes that is long enough and has a digit.
 pub fn needle_keys(needle: &[u8]) -> Vec<u64> {
     let mut keys = Vec::new();
     for_each_id(needle, |id| for_each_key(id, |key| keys.push(key)));

@@ -1,9 +1,12 @@
 //! Filter keys of words.
 //!
-//! A *gram* is a sequence of [`GRAM_LETTERS`] ASCII letters, converted to lower case. Each gram of a page is a filter key. Grams with only
-//! the letters a to f are left out, because hexadecimal ids contain nearly all of them. A page that lacks any gram of the needle cannot
-//! contain the needle, in any letter case. Programs use few words, so a page has a few hundred grams. Pages of random letters have too many
-//! grams and get no word filter.
+//! A *gram* is a sequence of [`GRAM_LETTERS`] ASCII letters, converted to lower case: `Error` has the grams
+//! `erro` and `rror`. Each gram of a page is a filter key. A page that lacks any gram of the needle cannot
+//! contain the needle, in any letter case.
+//!
+//! Grams with only the letters a to f are left out, because hexadecimal ids contain nearly all of them.
+//! Programs use few words, so a page has a few hundred grams. Pages of random letters have too many grams and
+//! get no word filter.
 
 use std::sync::LazyLock;
 
@@ -49,7 +52,8 @@ static INVALID_GRAMS: LazyLock<Vec<u64>> = LazyLock::new(|| {
 /// Distinct grams of texts.
 #[derive(Clone, Debug)]
 pub struct WordGrams {
-    /// Bitmap of the grams that were added and of the numbers that are not grams.
+    /// One bit for each number that needs no new key: the grams already added, and the numbers that are not
+    /// grams. So one test per byte covers both cases.
     skipped: Vec<u64>,
     /// Keys of the grams, in the order in which they were added.
     keys: Vec<u64>,

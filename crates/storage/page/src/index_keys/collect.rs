@@ -1,4 +1,10 @@
-//! Collects the keys of a block, page by page.
+//! Collects the keys under which the key index lists a block, page by page.
+//!
+//! `add_label` adds the keys of stream labels. `add_page` adds those of metadata and, for logs, of the ids,
+//! numbers and word grams in the lines, or, for spans, of the trace ids and the periods of long spans.
+//!
+//! Some classes of keys have a budget that depends on the block's size. `finish` drops each class that
+//! exceeds its budget, and reports it as missing.
 
 use super::key_buckets::KeyBuckets;
 use super::number::{self, DIGITS_MIN};
@@ -17,7 +23,8 @@ const KEYS_MAX: usize = 4 << 20;
 /// Keys for short parts of long ids take five times as much space as the other keys. A block may have one such key per this many bytes of
 /// its size.
 const BYTES_PER_PART_KEY: u64 = 64;
-/// Bytes of a block per key of a number. Numbers after a dot have a separate, smaller budget.
+/// A block may have one key for a number per this many bytes of its size. Numbers after a dot have a
+/// separate, smaller budget.
 const BYTES_PER_NUMBER_KEY: u64 = 16;
 const BYTES_PER_FRACTION_KEY: u64 = 64;
 /// Size of [`RecentTexts`].
@@ -38,7 +45,8 @@ impl LimitedKeys {
     }
 }
 
-/// Texts whose keys were added lately, such as the name of a pod or the metadata of most rows.
+/// A direct-mapped cache of the texts whose keys were added recently, such as a pod's name or the metadata
+/// that most rows share.
 struct RecentTexts<'t>([&'t [u8]; RECENT_TEXTS]);
 
 impl<'t> RecentTexts<'t> {
@@ -106,7 +114,7 @@ impl BlockKeys {
         self.rows == rows || !Self::needs_rows(self.signal)
     }
 
-    /// Whether a few more pages may give the block more keys than an index takes.
+    /// Whether a few more pages may take the block beyond `KEYS_MAX` keys.
     pub fn is_nearly_full(&self) -> bool {
         !self.keys.is_complete() || self.keys.count_with_duplicates() >= KEYS_MAX / 4 * 3
     }
@@ -160,6 +168,8 @@ impl BlockKeys {
         for (body, start_ns) in bodies.zip(rows.ts_ns.iter().skip(range.start)) {
             let Some(id) = trace_id_of(body) else { continue };
             self.keys.insert(Kind::Body.key(xxh3_64(&id)));
+            // A long span also gets the keys of the periods in which it starts and ends. The period is the
+            // first length in `PERIOD_BITS` that exceeds its duration.
             if let Some(duration_ns) = duration_ns_of(body).filter(|ns| *ns > LONG_SPAN_NS)
                 && let Some(bits) = PERIOD_BITS.into_iter().find(|bits| duration_ns >> bits == 0)
             {
@@ -211,6 +221,7 @@ impl BlockKeys {
         }
     }
 
+    /// Adds the keys of the ids and numbers in `lines`.
     fn add_lines<'t>(&mut self, lines: Lines<'t>, recent_ids: &mut RecentTexts<'t>) {
         let mut bitmaps = std::mem::take(&mut self.bitmaps);
         bitmaps.classify(lines.text);
@@ -237,6 +248,8 @@ impl BlockKeys {
         }
     }
 
+    /// Adds the keys of an id. A long id gets keys from long windows, and its keys from short windows go to
+    /// the limited `part_keys`. A shorter id has only the latter, which are then regular keys.
     fn add_id(&mut self, found: &[u8]) {
         let Self { keys, part_keys, id, hashes, .. } = self;
         id.clear();
@@ -252,9 +265,9 @@ impl BlockKeys {
         }
     }
 
-    /// Returns the keys for a block of `size_bytes`, and a bit for each class of keys that was left out although the rows may have such
-    /// keys.
-    /// The keys ascend, and have only the 40 bits that an index stores.
+    /// Returns the keys for a block of `size_bytes`, and a bit for each class of keys that was left out
+    /// although the rows may have such keys. The keys are in ascending order, and have only the 40 bits that
+    /// an index stores.
     pub fn finish(self, size_bytes: u64) -> (Vec<u64>, u8) {
         let Self { mut keys, part_keys, numbers, fractions, mut missing, covers_attributes, .. } = self;
         if covers_attributes {

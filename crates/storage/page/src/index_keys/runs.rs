@@ -49,6 +49,7 @@ impl<'t> Lines<'t> {
         bitmap: &[u64],
         mut visit: impl FnMut(&'t [u8], Range<usize>),
     ) {
+        // The text has no separators, so a run of bits can span several lines. Split it at the line ends.
         let (mut lines, mut line) = (self.places(), 0..0);
         for_each_run_of_bits::<LEN_MIN>(bitmap, |mut run| {
             while run.len() >= LEN_MIN {
@@ -66,7 +67,8 @@ impl<'t> Lines<'t> {
     }
 }
 
-/// A bit for each byte of a text, the first one lowest. Each bitmap ends with a word of zeros.
+/// Bitmaps with one bit for each byte of a text, starting at the lowest bit. Each bitmap ends with a word of
+/// zeros.
 #[derive(Debug, Default)]
 pub struct ByteBitmaps {
     /// Marks `[A-Za-z0-9_-]`.
@@ -118,6 +120,7 @@ fn for_each_run_of_bits<const LEN_MIN: usize>(bitmap: &[u64], mut visit: impl Fn
             long &= long >> step;
             len += step;
         }
+        // Keep only the first bit of each run: the one whose preceding bit is 0.
         let mut starts = long as u64 & !(words[0] << 1 | bit_before);
         bit_before = words[0] >> (u64::BITS - 1);
         while starts != 0 {

@@ -40,7 +40,7 @@ use std::sync::Arc;
 use templates::{ProjectedTemplate, slot_projection, tested_columns};
 use xxhash_rust::xxh3::xxh3_128;
 
-/// Lines are deduplicated if at least one in this many repeats another one.
+/// Lines are deduplicated only if at least one in this many is a repetition.
 const ROWS_PER_REPETITION: usize = 4;
 
 /// Lines are returned as templates with numbers only if the templates have at least this many rows on average, because the consumer
@@ -86,7 +86,7 @@ impl ProjectedLines {
         Self { numbers: Some(Arc::new(numbers)), ..Self::of_texts(ids, Default::default()) }
     }
 
-    /// The lines of the rows at `positions`.
+    /// Returns the lines of the rows at `positions`, with new ids.
     fn select(&self, positions: &[u32]) -> Self {
         let (ids, old_indexes) = self.ids.select(positions);
         if let Some(numbers) = &self.numbers {
@@ -101,7 +101,7 @@ impl ProjectedLines {
     }
 }
 
-/// Text `index` of the texts in `bytes` that end at `ends`.
+/// Returns the text number `index` from `bytes`, in which the texts end at the offsets `ends`.
 fn text_at<'b>(bytes: &'b [u8], ends: &[u32], index: usize) -> &'b [u8] {
     let end = |index: usize| ends.get(index).map_or(0, |end| *end as usize);
     bytes.get(index.checked_sub(1).map_or(0, end)..end(index)).unwrap_or(&[])
@@ -136,6 +136,8 @@ impl Reader<'_> {
         };
         let cached = self.streams.get_cached::<Option<ProjectedLines>>(&all_rows);
         match cached.as_deref() {
+            // Reuse the cached projection of the whole page if it is deduplicated, or if it shows that none
+            // is possible.
             Some(None) => Ok(None),
             Some(Some(lines)) if !lines.ids.is_all_different() => Ok(Some(lines.select(some_rows))),
             _ if !self.streams.has_cache() => self.project(fields, testers, rows),
@@ -145,6 +147,8 @@ impl Reader<'_> {
         }
     }
 
+    /// Projects the templates that `rows` use, assigns ids to equal projected lines, and restores one line
+    /// per id: as templates with numbers if possible, and otherwise as text.
     fn project(
         &self,
         fields: &FieldProjection,
@@ -164,6 +168,8 @@ impl Reader<'_> {
         let number_reader = fields.number_reader.as_ref();
         let projector = Projector { reader: self, testers, number_reader, templates, template_ids };
         let mut ids = projector.number_lines(rows, true)?;
+        // If too few lines repeat, treat all of them as distinct. Otherwise only the first row with each id
+        // is restored.
         let distinct_rows: Vec<u32>;
         let distinct_rows = if ids.firsts.len() > ids.len() - ids.len() / ROWS_PER_REPETITION {
             ids = ValueIds::all_different(ids.len());

@@ -5,7 +5,8 @@ use super::BODIES_TAG;
 use crate::section::SectionWriter;
 use base::Result;
 
-/// The size that the compressed text must have for columns to be chosen, as a percentage of the size of the columns.
+/// Columns are chosen if the compressed text is at least this large, as a percentage of the size of the
+/// columns.
 #[derive(Clone, Copy)]
 struct Thresholds {
     /// Threshold for the estimate from [`SMALL_SAMPLE`]. That estimate is too high, because short parts compress worse.

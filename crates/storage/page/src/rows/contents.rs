@@ -1,7 +1,13 @@
-//! Reduced rows of a page ([`model::Reduction`]).
+//! Builds the reduced rows of a page ([`model::Reduction`]), for queries that aggregate and need only some
+//! fields.
 //!
-//! A *content* is a body, with only the fields that the request needs, together with its metadata. The distinct contents are
-//! found once for the page. Each run returns the contents that its rows have, and refers to them by position.
+//! A *content* is a body, with only the fields that the request needs, together with its metadata.
+//! `ContentDictionary::new` finds the distinct contents once for the page. `reduce_run` returns a run's rows
+//! with the position of each row's content.
+//!
+//! If the request has a time grid, rows with the same content in the same cell can be merged into one row
+//! with a count: 1,000 lines with three distinct statuses become three rows. `count_runs` does that for runs
+//! within one cell, and `count_cells` for runs that span several.
 
 use super::bodies::BodyReader;
 use super::byte_range;
@@ -153,8 +159,9 @@ impl ContentBodies {
 }
 
 impl ContentDictionary {
-    /// Finds the distinct contents of `rows`. `bodies` and `metadata` are `None` if the request does not return them. Returns
-    /// `None` if complete rows must be returned: the request needs complete bodies, or columns cannot tell the fields.
+    /// Finds the distinct contents of `rows`. `bodies` and `metadata` are `None` if the request does not
+    /// return them. Returns `None` if complete rows must be returned, because the request needs whole bodies
+    /// or the fields cannot be taken from the columns.
     ///
     /// # Errors
     /// [`base::ErrorKind::Corrupt`].
@@ -259,6 +266,8 @@ impl ContentDictionary {
             // A number takes hardly more memory than a reference to it, so numbers are copied instead of shared.
             return self.select(run_ts_ns, self.ids.ids.get(range).unwrap_or(&[]));
         }
+        // A run with at least as many rows as the page has contents returns all contents. A shorter run
+        // returns only its own.
         if self.ids.firsts.len() <= run_ts_ns.len() {
             let contents = Some(self.ids.ids.get(range).unwrap_or(&[]).to_vec());
             let rows = reduced_rows(run_ts_ns, self.bodies.clone(), self.metadata.clone());
@@ -330,6 +339,7 @@ impl ContentDictionary {
         let (cell_count, content_count) =
             (usize::try_from(cell_of(last_ns)).ok()?.checked_add(1)?, self.ids.firsts.len());
         let row_count: usize = runs.iter().map(ExactSizeIterator::len).sum();
+        // One counter for each cell and content, unless that is more counters than rows.
         let mut counts = vec![0u32; cell_count.checked_mul(content_count).filter(|size| *size <= row_count)?];
         // Each cell is represented by the time of one of its rows, because the cell's edges may lie outside the requested range.
         let mut cells_ns = vec![0; cell_count];
@@ -359,7 +369,8 @@ impl ContentDictionary {
         Some(ReducedRows { contents: Some(contents), counts: Some(counts), ..rows })
     }
 
-    /// Time of the first of the returned rows `range`, if one cell of the grid contains all of them.
+    /// Returns the time of the first row in `range`, a range of returned rows, if all these rows lie in one
+    /// cell of the grid.
     fn cell_ns(&self, range: &Range<usize>, ts_ns: &[i64]) -> Option<i64> {
         let (first, last) = (self.rows.time(ts_ns, range.start), self.rows.time(ts_ns, range.end - 1));
         self.grid.filter(|grid| grid.is_one_cell(first, last)).map(|_| first)

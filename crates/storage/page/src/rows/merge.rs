@@ -30,6 +30,8 @@ pub fn merge(inputs: &[&RowColumns]) -> (RowColumns, u64) {
     let mut same_time: Vec<RowRef<'_>> = Vec::new();
     while let Some(Reverse((now, first))) = next_rows.pop() {
         match next_rows.peek() {
+            // Several inputs have rows at this time. Only such rows can be duplicates, so collect and compare
+            // them.
             Some(Reverse((next, _))) if *next == now => {
                 next_rows.push(Reverse((now, first)));
                 same_time.clear();
@@ -42,6 +44,7 @@ pub fn merge(inputs: &[&RowColumns]) -> (RowColumns, u64) {
                 }
                 duplicates += push_distinct(&same_time, &mut out);
             }
+            // Only one input has rows at this time. Copy its rows up to the next time of any other input.
             next => {
                 let next = next.map(|row| row.0.0);
                 let is_before_next = |row: &RowRef<'_>| next.is_none_or(|next| row.ts_ns < next);
@@ -54,7 +57,8 @@ pub fn merge(inputs: &[&RowColumns]) -> (RowColumns, u64) {
     (out.build(), duplicates)
 }
 
-/// Calls `visit` with the rows from `start` on, as long as `condition` holds. Returns the position of the first other row.
+/// Calls `visit` with the rows from `start` on, as long as `condition` holds. Returns the position after the
+/// last visited row.
 fn visit_while<'a>(
     input: &'a RowColumns,
     start: usize,
@@ -65,8 +69,8 @@ fn visit_while<'a>(
     start + rows.map(&mut visit).count()
 }
 
-/// Whether the rows of `inputs` follow each other in time, and those with equal times have different bodies. [`sort`] would then
-/// only copy them.
+/// Whether the concatenated rows of `inputs` are sorted by time, and those with equal times have different
+/// bodies. [`sort`] would then only copy them.
 pub fn are_sorted_and_distinct(inputs: &[&RowColumns]) -> bool {
     let (mut last_ns, mut same_time) = (i64::MIN, Vec::<&[u8]>::new());
     for row in inputs.iter().flat_map(|rows| rows.rows()) {

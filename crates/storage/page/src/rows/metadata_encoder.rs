@@ -1,5 +1,7 @@
-//! Encodes structured metadata. Rows share *sets*, so each distinct set is stored once. Sets are split into one column per name,
-//! so that a condition on one name reads one column.
+//! Encodes structured metadata. A *set* is all the name-value pairs of one row. Rows often share a set, so
+//! each distinct set is stored once, and each row stores its number. Sets are split into one column per name,
+//! so that a condition on one name reads one column. Beyond `COLUMNS_MAX` names, the least frequent ones
+//! share the REST section.
 
 use super::dictionary_column::ValueColumn;
 use super::{COLUMNS_MAX, NAMES_TAG, REST_TAG, SETS_TAG, column_tag, dictionary_tag};
@@ -76,8 +78,8 @@ impl<'a> MetadataEncoder<'a> {
         &self.row_numbers
     }
 
-    /// Code of each row: 0 for a set that occurs for the first time, otherwise 1 + its number. If all sets are different, all
-    /// codes are 0 and take no bytes.
+    /// Returns the code of each row: 0 for a set that occurs for the first time, otherwise 1 + its number.
+    /// The sets 1, 2, 1, 0 become 0, 0, 2, 1. If all sets are different, all codes are 0 and take no bytes.
     fn codes(&self) -> Vec<u32> {
         let mut next = 1;
         let code = |number: &u32| {
@@ -140,7 +142,8 @@ impl<'a> MetadataEncoder<'a> {
     pub fn value_columns(&self) -> (Vec<ValueColumn<'a>>, Vec<ValueColumn<'a>>) {
         let mut columns: Vec<ValueColumn<'a>> = Vec::new();
         let mut positions: HashMap<&[u8], usize, foldhash::fast::RandomState> = HashMap::default();
-        // For the start of a set and for each column, the column that came next last time. Usually the same one comes next again.
+        // Predicts each name's column, which saves most hash lookups. `followers[0]` is the first column of
+        // the previous set, and `followers[n + 1]` the column that last followed column `n`.
         let mut followers = vec![0];
         for (set, pairs) in (0..).zip(self.sets()) {
             let mut before = 0;

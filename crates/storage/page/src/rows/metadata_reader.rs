@@ -1,4 +1,7 @@
 //! Decodes structured metadata; see [`super::metadata_encoder`].
+//!
+//! Rows refer to sets by *number*, where 0 is the empty set. Columns do not store the empty set, so a set's
+//! *index* in them is its number minus 1.
 
 use super::metadata_encoder::put_pair;
 use super::{COLUMNS_MAX, NAMES_TAG, REST_TAG, SETS_TAG, column_tag, dictionary_column, dictionary_tag};
@@ -24,6 +27,7 @@ fn read_column(raw: Vec<u8>, set_count: usize) -> Result<OptionalTexts> {
     let mut at = 0u32;
     for _ in 0..set_count {
         match varint::take(&mut rest).ok_or_else(corrupt)? {
+            // A span that ends before it starts marks a set without a value.
             0 => spans.push((1, 0)),
             length => {
                 let length = u32::try_from(length - 1).map_err(|_| corrupt())?;
@@ -43,7 +47,8 @@ fn read_column(raw: Vec<u8>, set_count: usize) -> Result<OptionalTexts> {
     Ok(OptionalTexts::new(raw.into(), spans))
 }
 
-/// Value ids of all set numbers, including the empty set.
+/// Assigns an id to each set number, including 0, so that sets with the same value in `column` get the same
+/// id.
 fn value_ids(column: &OptionalTexts, set_count: usize) -> ValueIds {
     ValueIds::from_texts((0..=set_count).map(|number| column.get(number.checked_sub(1)?)))
 }
@@ -175,7 +180,7 @@ impl MetadataReader {
         self.returned_names.is_none()
     }
 
-    /// Value ids of all set numbers. Sets with the same returned pairs are equal.
+    /// Assigns an id to each set number, so that sets with the same returned pairs get the same id.
     pub fn distinct_sets(&self) -> ValueIds {
         if self.returns_all_names() {
             return ValueIds::all_different(self.sets.count + 1);
@@ -252,7 +257,7 @@ impl MetadataReader {
         numbers
     }
 
-    /// Numbers of the sets that have a hit of `filter`, ascending.
+    /// Returns the ascending numbers of the sets in which some pair matches `filter`.
     pub fn sets_with_hit(&self, filter: &RecordFilter) -> Vec<u32> {
         let rest = |index| LabelsRef::from_canonical(self.rest.get(index).unwrap_or(&[]));
         let mut has_hit = Vec::from_iter((0..self.sets.count).map(|index| filter.has_hit(rest(index))));
@@ -312,7 +317,8 @@ impl MetadataReader {
         self.canonical.get(start as usize..end as usize).unwrap_or(&[])
     }
 
-    /// Appends the returned pairs of a set to `canonical`, sorted by name. Returns their span.
+    /// Appends the returned pairs of a set to `canonical`, and returns their span. The pairs from the columns
+    /// and from `rest` are merged in name order.
     fn restore_set(&mut self, index: usize) -> (u32, u32) {
         let start = self.canonical.len() as u32;
         let is_returned =

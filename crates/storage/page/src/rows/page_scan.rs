@@ -188,11 +188,13 @@ impl PageScan {
         self.retain_candidates(matching);
     }
 
-    /// Applies the row limit to the page, after [`PageScan::limit_runs`]. Times of all candidates must have been read. Keeps all
-    /// rows with the time of the last row within the limit, because the order of streams is not known here.
+    /// Applies the row limit to the whole page, after [`PageScan::limit_runs`]. The times of all candidates
+    /// must have been read. Rows that tie with the last row within the limit are all kept, because the order
+    /// of streams is not known here.
     pub fn limit_page(&mut self, matching: Option<&mut Bitmap>, request: &ScanRequest) {
         let Some((direction, limit)) = request.row_limit() else { return };
-        // Times, transformed so that rows nearer to the start of the read direction have greater keys.
+        // Keys are greater for rows that come earlier in the read direction. `!` reverses the order without
+        // overflow.
         let key = |ts_ns: &i64| if direction == Direction::Backward { *ts_ns } else { !*ts_ns };
         let mut keys: Vec<i64> = Vec::with_capacity(self.candidate_count());
         for CandidateRun { rows, .. } in &self.candidates {

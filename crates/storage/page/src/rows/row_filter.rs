@@ -1,4 +1,4 @@
-//! Filters rows that are not in a page, such as those of heads.
+//! Filters rows that are not in a page, such as those of a store's in-memory head.
 
 use super::metadata_sets::MetadataSets;
 use super::text_search::{self, TextBlock};
@@ -34,6 +34,8 @@ pub fn filter_rows(
         if let Condition::Text(text) = condition
             && matching.count() > 0
         {
+            // A condition with a record filter also searches the metadata. A hit there counts like one in the
+            // body.
             let has_hit = |record: &RecordFilter| {
                 rows_with_metadata(rows, metadata, &matching, |set| record.has_hit(set))
             };

@@ -226,7 +226,8 @@ impl PageScan {
         Ok(Some(matching))
     }
 
-    /// Leaves out the rows that the numbers in their fields rule out, where that saves work.
+    /// Removes from `matching` the rows whose numeric fields lie outside the request's range filters, if that
+    /// saves work. A filter is used only if no metadata in the page can have its field's name.
     fn filter_by_ranges(
         &self,
         body: &PageBody<'_>,
@@ -292,8 +293,9 @@ impl PageScan {
         matching.intersect_with(&with_value);
     }
 
-    /// Tests conditions on texts in columns, and removes from `matching` the rows that do not match. Returns each condition with
-    /// the rows whose texts must be tested; `None` for all rows.
+    /// Tests the text conditions against the columns, and removes from `matching` the rows that certainly
+    /// fail. Returns each condition with the rows that are still undecided, whose texts must be tested.
+    /// `None` stands for all rows.
     fn search_columns<'r>(
         &self,
         bodies: &BodyReader<'_>,
@@ -316,6 +318,7 @@ impl PageScan {
                 matches.filter(text.negated, matching);
             }
             let mut rows = matches.map(|matches| matches.undecided);
+            // A hit in the metadata decides the row, whatever its text is.
             if let Some(hits) = hits {
                 rows.get_or_insert_with(|| matching.clone()).subtract(&hits);
                 if text.negated { matching.subtract(&hits) } else { matching.union_with(&hits) }
@@ -379,8 +382,8 @@ impl PageScan {
     }
 }
 
-/// Tests texts of undecided rows, and removes from `matching` those that do not match. If results are read anyway, reads the
-/// bodies of all rows of `matching` at once.
+/// Tests the texts of the undecided rows, and removes from `matching` those that fail. With `reads_results`,
+/// the bodies of all matching rows are needed later anyway, so they are loaded in the same pass.
 fn test_undecided(
     conditions: &[(&TextCondition, Option<Bitmap>)],
     bodies: &mut BodyReader<'_>,
@@ -400,6 +403,8 @@ fn test_undecided(
     if needed.is_empty() {
         return Ok(());
     }
+    // If only one condition is open and the bodies are not needed afterwards, try to decide it from the ends
+    // of the lines.
     let mut open = conditions.iter().filter(|(_, undecided)| !rows_to_test(undecided, matching).is_empty());
     if let (false, Some((condition, _)), None) = (reads_results, open.next(), open.next())
         && let Some(failing) = bodies.failing_by_tails(condition, &needed)?

@@ -1,4 +1,9 @@
-//! Reads runs of floats without decoding them. A query usually needs only a few runs of a page, so their offsets are cached.
+//! Reads runs of floats without decoding them. A query usually needs only a few runs of a page, so their
+//! offsets are cached.
+//!
+//! `FloatSections::read` decompresses the sections and walks over all runs once to find where each begins.
+//! `read_floats` then copies the requested runs, still encoded. A *lane* is the timestamps of either the
+//! floats or the other rows (histograms, exemplars) of one run.
 
 use super::clocks::{LaneTimes, Lanes};
 use super::encoded_floats::{LaneRows, RunCopier};
@@ -18,10 +23,11 @@ struct FloatSections {
     heads: Vec<u8>,
     planes: Vec<u8>,
     lanes: Lanes,
-    /// `None` for a run without floats, and for one that may have histograms.
+    /// The offsets of each run. `None` for a run without floats, and for a run that may have histograms.
     places: Vec<Option<RunPlace>>,
 }
 
+/// The index of the lane with a run's float timestamps, and the run's byte offsets in `heads` and `planes`.
 #[derive(Clone, Copy)]
 struct RunPlace {
     lane: usize,
@@ -47,6 +53,8 @@ impl FloatSections {
         let (mut next_heads, mut next_planes) = (heads.as_slice(), planes.as_slice());
         let (mut places, mut lane) = (Vec::with_capacity(kinds.len()), 0);
         let other_count = kinds.iter().map(RowKinds::other_count).sum();
+        // The test covers the whole page: unless all its non-float rows are exemplars, any run with such rows
+        // may have histograms.
         let has_histograms = other_count > 0 && !are_exemplars(&section(OTHERS_TAG)?, other_count);
         for run in &kinds {
             let (heads_start, planes_start) =
@@ -60,6 +68,7 @@ impl FloatSections {
             if has_floats {
                 FloatColumn::take(run.float_count(), &mut next_heads, &mut next_planes)?;
             }
+            // A run has one lane for its floats and then one for its other rows. Empty lanes are not stored.
             lane += usize::from(has_floats) + usize::from(has_others);
         }
         Ok(Self { lanes: Lanes::read(&times, &lane_lengths(&kinds))?, times, heads, planes, places })
@@ -73,7 +82,7 @@ fn are_exemplars(bodies: &[u8], count: usize) -> bool {
         && bodies.chunks_exact(exemplar.len()).all(|body| body[0] == exemplar[0])
 }
 
-/// Whether [`read_floats`] finds every run in the decoded values of `cached`.
+/// Whether the float sections are in `cached`, and `read_floats` can read every run of the page from them.
 pub fn has_all_floats(cached: &CachedPage) -> bool {
     let sections = cached.get::<FloatSections>(&CacheKey::Floats);
     sections.is_some_and(|sections| sections.places.iter().all(Option::is_some))

@@ -1,9 +1,13 @@
 //! Columns of integers, for timestamps and for scaled values of samples (`docs/internals/format/page.md`, "Column of integers").
 //!
-//! All differences within a column are multiples of its *step*. In units of that step, a column stores either each value's distance from
-//! the minimum, or each value's *rise* over the previous value minus the smallest rise, whichever takes fewer bits. The numbers are stored
-//! in as many byte planes as the largest one needs, so constants and straight lines need none. Arithmetic wraps around, so any values can
-//! be stored.
+//! All differences within a column are multiples of its *step*. In units of that step, a column stores either
+//! each value's distance from the minimum, or each value's *rise* over the previous value minus the smallest
+//! rise, whichever takes fewer bits. The numbers are stored in as many byte planes as the largest one needs,
+//! so constants and straight lines need none. Byte plane `n` holds byte `n` of every number. Arithmetic wraps
+//! around, so any values can be stored.
+//!
+//! For example, `[1000, 1015, 1030, 1060]` has the step 15 and the rises `[1, 1, 2]`. It is stored as the
+//! base 1000, the step 15, the smallest rise 1, and one plane with the numbers `[0, 0, 1]`.
 
 use base::{Error, Result};
 use model::varint::{self, unzigzag, zigzag};
@@ -161,7 +165,8 @@ impl ColumnHead {
     /// [`ColumnHead::take_planes`] for `count` values, and `rows` must be a non-empty range of these values.
     pub fn put_part(&self, planes: &[u8], count: usize, rows: Range<usize>, out: &mut Vec<u8>) -> Self {
         let leading = self.leading_values(count);
-        // If rises are stored, the skipped numbers are summed to find the first value of the part.
+        // If rises are stored, the skipped numbers are summed to find the first value of the part. Otherwise
+        // `leading` is 0, so nothing is summed and the base stays the same.
         let mut skipped = 0i64;
         for (plane, bytes) in planes.chunks_exact((count - leading).max(1)).enumerate() {
             out.extend_from_slice(&bytes[rows.start..rows.end - leading]);

@@ -1,4 +1,8 @@
 //! Decodes runs of samples from their sections.
+//!
+//! A row is either a float or an *other* row (a histogram or an exemplar). The two kinds are stored apart,
+//! and `RowKinds` says how they alternate within a run. `decode_times` interleaves their timestamps, which
+//! are stored as one *lane* per run and kind. `Reader` interleaves their bodies.
 
 use super::clocks::{LaneTimes, Lanes};
 use super::floats::FloatColumn;
@@ -38,7 +42,8 @@ pub fn decode_times(
     Ok(out)
 }
 
-/// Copies the timestamps of a lane, which has the floats or the other rows of a run, to their rows.
+/// Copies the timestamps in `lane` to the rows of `run` that they belong to: the float rows if `floats` is
+/// set, otherwise the other rows.
 fn put_lane(run_times: &mut [i64], run: &RowKinds, floats: bool, lane: &[i64]) {
     if lane.len() == run_times.len() {
         run_times.copy_from_slice(lane);
@@ -86,6 +91,7 @@ impl<'b> Reader<'b> {
         let (heads, planes, others) = (section(HEADS_TAG)?, section(PLANES_TAG)?, section(OTHERS_TAG)?);
         let mut reader = Self { ends, runs: Vec::with_capacity(kinds.len()), heads, planes, others };
         let (mut heads, mut planes) = (reader.heads.as_slice(), reader.planes.as_slice());
+        // `first` is the next run's first row, and `other` is its byte offset in `others`.
         let (mut first, mut other) = (0, 0);
         for kinds in kinds {
             let rows = first..first + kinds.rows;
@@ -187,6 +193,8 @@ fn start_of(ends: &[u32], row: usize) -> usize {
 ///
 /// [`base::ErrorKind::Corrupt`] if the body of a float row has the wrong length.
 fn other_bytes(ends: &[u32], rows: &Range<usize>, kinds: &RowKinds) -> Result<usize> {
+    // If the run has rows of only one kind, its total length is enough. A run of only floats must have no
+    // bytes left over.
     if kinds.other_count() == 0 || kinds.float_count() == 0 {
         let all_bytes = start_of(ends, rows.end).checked_sub(start_of(ends, rows.start));
         let other_bytes = all_bytes.and_then(|all| all.checked_sub(FLOAT_BYTES * kinds.float_count()));

@@ -1,7 +1,8 @@
 //! Floats as integers.
 //!
-//! Most values of metrics were written in decimal digits, or are whole numbers of small units. Scaled by a power of ten they
-//! are small integers, although the 52 bits of their fraction look random.
+//! Most values of metrics were written in decimal digits, or are whole numbers of small units. Scaled by a
+//! power of ten they are small integers, although the 52 bits of their fraction look random. For example,
+//! 12.34 is stored as 1234 with the scale `Divided(2)`.
 
 /// Largest exponent of the power of ten that values are scaled by.
 const EXPONENT_MAX: u8 = 18;
@@ -109,6 +110,7 @@ fn round_ties_even(value: f64) -> i64 {
 /// Bits of `value`, transformed so that signed integers have the total order of floats.
 fn ordered_bits(value: f64) -> i64 {
     let bits = value.to_bits() as i64;
+    // For a negative float, flip all bits but the sign, so that a larger magnitude gives a smaller integer.
     bits ^ ((bits >> 63) as u64 >> 1) as i64
 }
 
@@ -122,13 +124,14 @@ const EXAMINED_VALUES: usize = 32;
 /// Maximum number of candidates for each of division and multiplication.
 const CANDIDATES_MAX: usize = 3;
 
-/// Scales that can represent at least three quarters of `values`, the largest exponent first. With `is_multiplied` only
-/// scales that multiply, otherwise only those that divide.
+/// Returns scales that can represent at least three quarters of a sample of `values`, the largest exponent
+/// first. With `is_multiplied`, only scales that multiply are returned, otherwise only scales that divide.
 pub fn candidates(values: &[f64], is_multiplied: bool) -> Vec<Scale> {
     let scale = |exponent: u8| match exponent {
         1.. if is_multiplied => Scale::Multiplied(exponent),
         _ => Scale::Divided(exponent),
     };
+    // `counts[e]` is the number of examined values whose smallest usable exponent is `e`.
     let mut counts = [0usize; EXPONENT_MAX as usize + 1];
     let (mut last, mut examined) = (0, 0);
     for value in values.iter().step_by(values.len().div_ceil(EXAMINED_VALUES).max(1)) {

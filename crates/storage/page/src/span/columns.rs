@@ -1,4 +1,8 @@
-//! Decodes only those columns of spans that a query needs. Decoded columns are cached, and shared with all queries.
+//! Decodes only those columns of spans that a query needs. Decoded columns are cached, and shared with all
+//! queries.
+//!
+//! `PageColumns::open` decodes the requested columns, except for the ids of spans and parents.
+//! `PageColumns::all` or `PageColumns::gather` then adds these ids for the rows that are returned.
 //!
 //! Span ids are random and hence stored uncompressed. Each query copies those that it needs, because a cached column would hold them twice.
 
@@ -127,7 +131,8 @@ impl<'b> PageColumns<'b> {
         Ok(self.columns)
     }
 
-    /// Copies `rows`, which ascend. `whole_traces` has all rows of their traces, if these are known.
+    /// Copies `rows`, which ascend. `whole_traces`, if given, marks every row that belongs to the same trace
+    /// as one of `rows`.
     ///
     /// # Errors
     /// [`base::ErrorKind::Corrupt`].
@@ -160,7 +165,8 @@ impl<'b> PageColumns<'b> {
         })
     }
 
-    /// Parent of each of `rows`. Only the codes are cached, which take an eighth of the memory of the ids.
+    /// Returns the parent id of each of `rows`, decoding only the rows in `whole_traces`. Only the stored
+    /// codes are cached, which take an eighth of the memory of the decoded ids.
     fn parents_within(&self, whole_traces: &Bitmap, rows: &[u32]) -> Result<Vec<SpanId>> {
         let cached = |tag| self.body.get_or_decode(CacheKey::SpanSection(tag), || self.body.shared(tag));
         let (codes, stored_ids) = (cached(PARENTS_TAG)?, cached(PARENT_IDS_TAG)?);
@@ -258,7 +264,8 @@ fn span_ids(body: &PageBody<'_>, rows: usize) -> Result<Arc<SectionContent>> {
     })
 }
 
-/// Distinct values in the first section of `tags`, and the value of each row in the second.
+/// Decodes and caches a dictionary column. The section `tags.0` has the distinct values, and `tags.1` says
+/// which value each row has.
 fn dictionary<T: Clone + Send + Sync + 'static>(
     body: &PageBody<'_>,
     tags: (Tag, Tag),

@@ -1,5 +1,8 @@
-//! A dictionary of byte strings. A row has code 0 if its value occurs for the first time, and otherwise the value's index plus 1. If all
-//! values are distinct, all codes are 0 and take no space.
+//! A dictionary of byte strings. A row has code 0 if its value occurs for the first time, and otherwise the
+//! value's index plus 1. If all values are distinct, all codes are 0 and take no space.
+//!
+//! For example, the rows `a, b, a, b` have the values `[a, b]`, the codes `[0, 0, 1, 2]` and, once decoded,
+//! the value numbers `[0, 1, 0, 1]`.
 
 use crate::planes;
 use base::{Error, Result};
@@ -86,6 +89,7 @@ impl Dictionary {
     /// [`base::ErrorKind::Corrupt`].
     pub fn with_rows(self, codes: &[u8], rows: usize) -> Result<Self> {
         let mut numbers = planes::decode(codes, rows)?;
+        // Replace each code by the index of its value. `count` is the number of distinct values seen so far.
         let mut count = 0;
         for number in &mut numbers {
             let code = *number;

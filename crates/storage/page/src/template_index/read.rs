@@ -1,4 +1,14 @@
 //! The decoded template index of a block.
+//!
+//! A search goes through three tables:
+//!
+//! - `literal_at` maps a position in `text`, which has all literals, to the literal there.
+//! - `for_each_template` lists the templates that contain a literal.
+//! - `for_each_posting` lists the *cells* that have rows of a template. A cell is one time interval of one
+//!   run of one page.
+//!
+//! The lists of templates and postings stay encoded until they are visited. Each table entry stores only
+//! where its data ends, so the data starts at the end of the previous entry (see `before`).
 
 use super::TERMINATOR;
 use crate::counts::{LEVELS_MAX, MINUTE_NS, NAMES_MAX, WIDTHS, take_texts};
@@ -15,7 +25,8 @@ pub struct TemplateIndex {
     pub(super) levels: Vec<String>,
     /// All pages of the block; `None` for those that the index leaves out.
     pub(super) pages: Vec<Option<PageCells>>,
-    /// Number of each cell, in the order of pages, runs and time.
+    /// The number of each cell's time interval, in the order of pages, runs and time. The *position* of a
+    /// cell is its index here.
     pub(super) cells: Vec<i64>,
     templates: Vec<Template>,
     posting_cells: Bytes,
@@ -32,7 +43,7 @@ pub struct TemplateIndex {
 #[derive(Debug)]
 pub(super) struct PageCells {
     pub width_ns: i64,
-    /// Positions of the cells of each run.
+    /// For each run, the range of its cells in `TemplateIndex::cells`.
     pub runs: Vec<Range<usize>>,
 }
 
@@ -69,6 +80,7 @@ impl TemplateIndex {
             return Err(corrupt("names"));
         }
         let mut cells = Vec::new();
+        // A single zero byte stands for a page that the index leaves out.
         let pages = run_counts.map(|runs| match input.strip_prefix(&[0]) {
             Some(rest) => {
                 *input = rest;
@@ -82,6 +94,7 @@ impl TemplateIndex {
         let (heads, template_lists) = (part()?, part()?);
         let templates = take_templates(template_levels, lengths).ok_or_else(|| corrupt("templates"))?;
         let literals = take_literals(heads, input).ok_or_else(|| corrupt("literals"))?;
+        // The last template and the last literal must end exactly where their parts end.
         let (template, literal) = (before(&templates, templates.len()), before(&literals, literals.len()));
         let ends = [template.cells_end, template.rows_end, literal.list_end, literal.text_end];
         let parts = [posting_cells, posting_rows, template_lists, *input];
@@ -142,6 +155,8 @@ impl TemplateIndex {
         let own = self.literals[literal];
         let mut list =
             &self.template_lists[before(&self.literals, literal).list_end as usize..own.list_end as usize];
+        // The list has the length of the first range, and then the gap before and the length of each further
+        // range.
         let mut start = own.first_template;
         while !list.is_empty() {
             let end = take_sum(&mut list, start).filter(|end| *end as usize <= self.templates.len());
@@ -213,6 +228,8 @@ fn take_sum(input: &mut &[u8], sum: u32) -> Option<u32> {
     sum.checked_add(varint::take(input)?.try_into().ok()?)
 }
 
+/// Builds the template table. `levels` has one byte per template. `lengths` has two varints per template: its
+/// byte counts in `posting_cells` and `posting_rows`.
 fn take_templates(levels: &[u8], mut lengths: &[u8]) -> Option<Vec<Template>> {
     let mut last = Template::default();
     let template = |level: &u8| {
@@ -224,6 +241,9 @@ fn take_templates(levels: &[u8], mut lengths: &[u8]) -> Option<Vec<Template>> {
     levels.iter().map(template).collect()
 }
 
+/// Builds the literal table, with one entry per terminator in `text`. `heads` has two varints per literal:
+/// its first template as a difference from that of the previous literal, and the byte count of its template
+/// list.
 fn take_literals(mut heads: &[u8], text: &[u8]) -> Option<Vec<Literal>> {
     let mut last = Literal::default();
     let literal = |terminator: usize| {

@@ -33,7 +33,7 @@ pub struct Block {
     pub(super) has_loaded_counts: AtomicBool,
     /// Runs in the order of the pages.
     pub(super) runs: Vec<PlacedRun>,
-    /// Number of the runs of all streams up to each ordinal.
+    /// For each ordinal, the total number of runs of that stream and all earlier streams.
     run_ends: Vec<u32>,
     /// Present if the block has time slices. Otherwise `runs` are in the order of their streams.
     pub(super) slices: Option<SlicedRuns>,
@@ -45,7 +45,7 @@ pub struct Block {
     has_no_versions: bool,
 }
 
-/// Page and the positions of its parts in the object.
+/// A page and the positions of its parts in the object. The *search* part has its filters and counts.
 #[derive(Debug)]
 pub(super) struct PlacedPage {
     pub page: Page,
@@ -59,7 +59,7 @@ pub(super) struct PlacedPage {
     pub grouped_counts: Mutex<Vec<Arc<GroupedCounts>>>,
 }
 
-/// Run and its position in the block.
+/// A run's statistics, the number of its page, and its position within that page.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct PlacedRun {
     pub stats: RunStats,
@@ -92,7 +92,7 @@ fn build_meta(name: &str, size_bytes: u64, tail_bytes: u64, decoded: &Tail) -> R
         tail_bytes,
         tenant: decoded.facts.tenant.clone(),
         signal: decoded.facts.signal,
-        // No rules have this hash, so the current ones are applied again.
+        // No set of downsampling rules has the hash 0, so the current rules are applied again.
         downsampled: (interval_ns > 0).then_some(Downsampling { interval_ns, rules: 0, has_segments: true }),
         is_dense: decoded.pages.iter().any(Page::is_dense),
         late: Vec::new(),
@@ -117,7 +117,8 @@ impl Block {
         Self::from_tail(meta, tail::decode(tail, true)?)
     }
 
-    /// Computes the positions of all parts from their lengths.
+    /// Computes the positions of all parts from their lengths. The object consists of the header, the bodies
+    /// of all pages, the search parts of all pages, the sections of the whole block, and the tail.
     fn from_tail(meta: BlockMeta, mut decoded: Tail) -> Result<Self> {
         let wrong = |what: &str| Error::corrupt(format!("block {}: {what}", meta.name));
         if decoded.facts.tenant != meta.tenant || decoded.facts.signal != meta.signal {
@@ -223,7 +224,7 @@ impl Block {
         self.sections.iter().map(|(section, _)| section)
     }
 
-    /// The one of [`Block::sections`] with this tag, and its range in the object.
+    /// Returns the section of [`Block::sections`] that has this tag, and its range in the object.
     pub fn section(&self, tag: Tag) -> Option<(Section, Range<u64>)> {
         self.sections.iter().find(|(section, _)| section.tag == tag).cloned()
     }
@@ -289,12 +290,14 @@ impl Block {
         self.placed_runs(ordinal, range).map(|run| run.stats).collect()
     }
 
-    /// Statistics of the runs at these positions in the order of the pages, with the ordinals of their
-    /// streams.
+    /// Returns the stream ordinal and the statistics of each run in `range`. Positions count the runs in page
+    /// order.
     pub(super) fn runs_at(&self, range: Range<usize>) -> Vec<(u32, RunStats)> {
         let mut ordinal = self.run_ends.partition_point(|end| *end as usize <= range.start);
         let runs = range.clone().zip(self.runs.get(range).unwrap_or(&[]));
         let with_ordinal = |(at, run): (usize, &PlacedRun)| {
+            // A block with time slices stores the ordinal of each run. In other blocks, runs are sorted by
+            // stream.
             if let Some(ordinal) = self.slices.as_ref().and_then(|slices| slices.ordinals.get(at)) {
                 return (*ordinal, run.stats);
             }
@@ -306,6 +309,7 @@ impl Block {
         runs.map(with_ordinal).collect()
     }
 
+    /// Returns the runs of stream `ordinal` that overlap `range`.
     pub(super) fn placed_runs(&self, ordinal: u32, range: TimeRange) -> impl Iterator<Item = &PlacedRun> {
         let end_of = |ordinal: usize| self.run_ends.get(ordinal).map_or(0, |end| *end as usize);
         let ordinal = ordinal as usize;

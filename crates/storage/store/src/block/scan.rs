@@ -1,4 +1,11 @@
 //! Scanning of a block: plans which pages and byte ranges to read, and returns the matching rows.
+//!
+//! The caller fetches the bytes between these steps:
+//!
+//! - `Block::plan` lists the pages that have runs of the selected streams in the time range.
+//! - If the plan `needs_filters`, `Block::check_search` verifies the fetched *search regions* (the filters
+//!   and counts of pages), and `Block::prune` drops the pages that the filters rule out.
+//! - `Block::scan_page` or `Block::scan_cached_page` decodes each remaining page.
 
 use super::Block;
 use super::open::{PlacedPage, PlacedRun};
@@ -352,7 +359,8 @@ impl Block {
         }
     }
 
-    /// Completes a plan that needs filters with all the pages that it has. Until then, they name no rows to read.
+    /// Completes a plan that needs filters without excluding any page: fills in the runs and the byte ranges
+    /// to read. Until then, the pages of such a plan have nothing to fetch.
     pub fn keep_pages(&self, plan: &mut ScanPlan, ordinals: &[u32], request: &ScanRequest) {
         if plan.pages.first().is_some_and(|page| page.runs.is_empty()) {
             self.list_runs(&mut plan.pages, ordinals, request);
@@ -438,6 +446,8 @@ impl Block {
         })
     }
 
+    /// Prepares the scan of `page`, and calls `scan` with the positions and summaries of the planned runs.
+    /// `scan` returns rows by run position, which this function converts to stream ordinals.
     fn scan(
         &self,
         page: &PagePlan,

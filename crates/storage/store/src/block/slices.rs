@@ -1,7 +1,11 @@
 //! Time slices of blocks of spans (`docs/internals/format/block.md`).
 //!
-//! The spans of a trace belong to many streams, but start at nearly the same time. So the rows of a block are first divided by
-//! time, and only the rows of one slice are sorted by stream. A trace then lies in one page.
+//! The spans of a trace belong to many streams, but start at nearly the same time. So the rows of a block are
+//! first divided by time, and only the rows of one slice are sorted by stream. A trace then lies in one page.
+//!
+//! `SlicePlanner` samples timestamps from each run, and weights each sample with the bytes that it
+//! represents. `SlicePlanner::slices` walks through the samples in time order, and ends a slice as soon as it
+//! has enough bytes.
 
 use hashbrown::HashMap;
 use model::{RunStats, TimeRange};
@@ -14,13 +18,13 @@ const SLICE_BYTES: u64 = page::PAGE_BYTES / 2;
 /// query spends as much time on a run as on some dozens of rows.
 const RUN_ROWS_MIN: u64 = 48;
 
-/// Bytes of rows for which one time stands.
+/// Approximate bytes of rows that one sampled timestamp represents.
 const SAMPLE_BYTES: u64 = 16 << 10;
 
 /// Divides the time of some runs into slices with about equal bytes.
 #[derive(Debug, Default)]
 pub struct SlicePlanner {
-    /// Times with the bytes that each stands for.
+    /// Sampled timestamps, each with the bytes of rows that it represents.
     samples: Vec<(i64, u64)>,
     /// First and last time of each stream.
     streams: HashMap<u64, (i64, i64)>,
@@ -41,6 +45,7 @@ impl SlicePlanner {
         self.add(stream, run, |position| Some(run.min_ns.saturating_add_unsigned(position.of(length_ns))));
     }
 
+    /// Samples `run` at evenly spaced positions. `time_at` returns the time at a given fraction of the run.
     fn add(&mut self, stream: u64, run: &RunStats, time_at: impl Fn(Fraction) -> Option<i64>) {
         const GOLDEN_RATIO: u64 = 0x9e37_79b9_7f4a_7c15;
         let count = run.bytes.div_ceil(SAMPLE_BYTES).clamp(1, run.rows.max(1));
@@ -61,6 +66,8 @@ impl SlicePlanner {
         firsts_ns.sort_unstable();
         lasts_ns.sort_unstable();
         let run_bytes = RUN_ROWS_MIN.saturating_mul(self.bytes / self.rows.max(1));
+        // The minimum size of a slice that ends at `end_ns`. It grows with the number of streams that have
+        // rows on both sides of that time, because the cut gives each of them another run.
         let bytes_to_end_at = |end_ns: i64| {
             let before = |times_ns: &[i64]| times_ns.partition_point(|ts_ns| *ts_ns < end_ns) as u64;
             let continued_streams = before(&firsts_ns).saturating_sub(before(&lasts_ns));

@@ -23,7 +23,8 @@ const PARTS: usize = 4;
 /// Bit of [`Facts::has_no_versions`] in the flags of the facts.
 const NO_VERSIONS_FLAG: u8 = 1;
 
-/// Size of the footer, which ends the object.
+/// Size of the footer, which ends the object. It has a length and a checksum for each part, and then the
+/// version, its own checksum and the magic. Each field takes 8 bytes.
 pub const FOOTER_BYTES: usize = 16 * PARTS + 8 + 8 + 8;
 
 /// Order of the rows in a block. Its value is the major version of the format.
@@ -38,7 +39,8 @@ pub enum Layout {
 }
 
 impl Layout {
-    /// Layout of new blocks of `signal`. Time slices wait for the format version of `bucket`.
+    /// Returns the layout for new blocks of `signal`. Time slices are used only once the format version of
+    /// `bucket` allows them.
     pub fn of(signal: Signal, bucket: &bucket::Bucket) -> Self {
         if page::is_read_by_key(signal) && bucket.may_write(bucket::StoredFormat::TimeSlices) {
             Self::TimeSlices
@@ -87,6 +89,7 @@ impl Facts {
         bytes.extend_from_slice(&self.received_ns.start().to_le_bytes());
         bytes.extend_from_slice(&self.received_ns.end().to_le_bytes());
         varint::put_bytes(&mut bytes, self.tenant.as_str().as_bytes());
+        // The last two fields are optional. The interval must also be written if the flags follow it.
         if self.segment_interval_ns > 0 || self.has_no_versions {
             bytes.extend_from_slice(&self.segment_interval_ns.to_le_bytes());
         }
@@ -135,7 +138,7 @@ pub fn encode(
     out.extend_from_slice(&footer);
 }
 
-/// Layout, and lengths and checksums of the parts, from a slice that ends with the footer.
+/// Returns the layout, and the length and checksum of each part. `bytes` must end with the footer.
 fn decode_footer(bytes: &[u8], is_verified: bool) -> Result<(Layout, [(u64, u64); PARTS])> {
     let footer = bytes.last_chunk::<FOOTER_BYTES>().ok_or_else(|| corrupt("truncated footer"))?;
     let number = |at: usize| {
@@ -168,7 +171,7 @@ pub fn tail_len(footer: &[u8]) -> Result<u64> {
     sum_of(&decode_footer(footer, true)?.1)
 }
 
-/// The object of a block with another time at which its first rows were received.
+/// Returns a copy of the block `object` in which the receive time of the first rows is `received_min_ns`.
 ///
 /// # Errors
 /// [`base::ErrorKind::Corrupt`].
@@ -180,6 +183,8 @@ pub fn with_received_min(object: &[u8], received_min_ns: i64) -> Result<Vec<u8>>
     let invalid = || corrupt("invalid facts");
     let start = (before.len() as u64).checked_sub(facts_bytes).ok_or_else(invalid)?;
     let facts = &mut before[start as usize..];
+    // The time follows the one-byte signal tag. The checksums of the facts and of the footer must then be
+    // recomputed.
     facts.get_mut(1..9).ok_or_else(invalid)?.copy_from_slice(&received_min_ns.to_le_bytes());
     footer[16 * PARTS - 8..16 * PARTS].copy_from_slice(&xxhash_rust::xxh3::xxh3_64(facts).to_le_bytes());
     let (checked, rest) = footer.split_at_mut(16 * PARTS + 8);

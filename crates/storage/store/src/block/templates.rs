@@ -1,5 +1,5 @@
-//! Plans with the template index of a block: pages whose templates cannot match are left out, and matches that templates decide
-//! are counted without reading their pages.
+//! Narrows a scan plan with the template index of a block. Pages whose templates cannot match are left out.
+//! If the templates alone decide which lines match, these lines are counted without reading their pages.
 
 use super::Block;
 use super::hidden::HiddenPages;
@@ -19,14 +19,15 @@ pub struct DecidedPages {
 }
 
 impl Block {
-    /// Range of the template index in the object, if the block has one that is smaller than the `pages` which it may spare.
+    /// Returns the range of the template index in the object. `None` unless the block has an index that
+    /// `request` can use, and that is smaller than the `pages` which it may save reading.
     pub fn template_index_range(
         &self,
         pages: impl Iterator<Item = u32>,
         request: &ScanRequest,
     ) -> Option<Range<u64>> {
         let (section, range) = self.section(Tag::TEMPLATE_INDEX).filter(|_| request.can_use_templates())?;
-        // A page that is in the index has given up its word filter.
+        // A page that the index covers has no word filter.
         let indexed =
             pages.filter_map(|page| self.page(page)).filter(|page| page.word_filter_range().is_empty());
         let page_bytes: u64 = indexed.map(|page| page.decoded_bytes()).sum();
@@ -44,8 +45,12 @@ impl Block {
         TemplateIndex::read(&section.decode(stored)?.into(), run_counts)
     }
 
-    /// Takes the pages out of `plan` that `matches` decide on. `ordinals` are the streams that the plan was made for. Pages
-    /// that may have `hidden` rows are not counted.
+    /// Removes from `plan` the pages that need no further check against filters, given `matches`. A page is
+    /// skipped if no run can match. It is returned in `kept` if the index has counted it, or if it has no
+    /// filters for `request`. All other pages stay in `plan`.
+    ///
+    /// `ordinals` are the streams that the plan was made for. Pages that may have `hidden` rows are not
+    /// counted.
     ///
     /// # Errors
     /// [`base::ErrorKind::Corrupt`].
@@ -100,7 +105,8 @@ impl Block {
         })
     }
 
-    /// Rows for the runs of `page`; `None` if the cells of the index are too coarse for `request`.
+    /// Computes the result for the runs of `page` from the counts in the index. `None` if its time cells are
+    /// too coarse for `request`.
     fn count_matches(
         &self,
         page: &PagePlan,

@@ -1,5 +1,9 @@
 //! One tenant's blocks, grouped by the day in their names. A change copies only the days that it affects, and
 //! a query reads only the days in its time range, so neither depends on how many blocks other days have.
+//!
+//! Each day is a hash table, so the catalogue's order is kept separately, as a `Position` in each block. A
+//! block is *loaded* if its `BlockMeta` is in memory. Of an *unloaded* block, only the hash of its name and
+//! its position are kept.
 
 mod unloaded;
 
@@ -16,7 +20,9 @@ use xxhash_rust::xxh3::xxh3_64;
 const SHARDED_BLOCKS: usize = 4096;
 const SHARDS: usize = 256;
 
-/// Position of a block in the order of the catalogue. Several blocks that replace one get its position and a further number.
+/// Sort key of a block in the order of the catalogue. Blocks that replace another block extend its position
+/// by a further number: two blocks that replace `(7, [])` get `(7, [0])` and `(7, [1])`, which both sort
+/// before `(8, [])`.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(super) struct Position(u64, Box<[u32]>);
 
@@ -30,7 +36,7 @@ impl NameHash {
     }
 }
 
-/// Descriptions of blocks that were read for unloaded ones.
+/// The metadata that was read for unloaded blocks, by the hash of their names.
 pub(super) type Descriptions = HashMap<NameHash, Arc<BlockMeta>>;
 
 /// Identity of the content of a day. Each change gives a day a new one; loading and unloading do not.
@@ -53,7 +59,8 @@ pub struct ListedBlock {
 }
 
 impl ListedBlock {
-    /// A block at a stored position; `None` if that leaves no room for further blocks.
+    /// Creates a block at a stored position. `None` if the position is so high that later ones could
+    /// overflow.
     pub(super) fn placed(position: Position, meta: Arc<BlockMeta>) -> Option<Self> {
         (position.0 < 1 << 62).then(|| Self { position, times_ns: (meta.min_ns, meta.max_ns), meta })
     }
@@ -96,11 +103,11 @@ pub struct Day {
     shards: Vec<Arc<HashTable<ListedBlock>>>,
     /// Number of blocks in the tables.
     len: usize,
-    /// Further blocks, if another compactor owns this day.
+    /// The blocks of this day that are known only by name, as when another compactor owns the day.
     unloaded: UnloadedBlocks,
-    /// No row is older than the first or newer than the second.
+    /// A lower and an upper bound for the times of all rows.
     times_ns: (i64, i64),
-    /// Its address is the [`Revision`].
+    /// An empty allocation whose address serves as the [`Revision`].
     revision: Arc<()>,
 }
 
@@ -114,7 +121,7 @@ impl Day {
         self.shards.iter().flat_map(|shard| shard.iter())
     }
 
-    /// The other blocks.
+    /// The name hashes of the unloaded blocks.
     pub fn unloaded_names(&self) -> impl Iterator<Item = NameHash> {
         self.unloaded.iter().map(|(name, _)| *name)
     }
@@ -147,10 +154,11 @@ impl Day {
         Revision(Arc::downgrade(&self.revision))
     }
 
-    /// Prepares a change of the blocks.
+    /// Returns the day for modification, and gives it a new revision.
     fn change(self: &mut Arc<Self>) -> &mut Self {
         let day = Arc::make_mut(self);
-        // This moves the value to a new address if anybody knows the present one.
+        // This moves the value to a new address if a `Revision` or another copy of the day refers to the
+        // current one.
         Arc::make_mut(&mut day.revision);
         day
     }
@@ -262,7 +270,8 @@ impl TenantBlocks {
         self.days.get(folder)
     }
 
-    /// Puts the loaded or unloaded form of a day in its place, unless the day has changed since that was made.
+    /// Replaces the day in `folder` by `day`, its loaded or unloaded form. Does nothing if the day has
+    /// changed since `day` was made.
     pub(super) fn swap_day(&mut self, folder: &str, day: Arc<Day>) {
         if let Some(known) = self.days.get_mut(folder).filter(|known| known.revision() == day.revision()) {
             *known = day;

@@ -1,4 +1,11 @@
-//! Following the log: reads the entries of other writers, and notices when the bucket has lost objects of the log.
+//! Follows the log: reads the entries of other writers, and notices when the bucket has lost objects of the
+//! log.
+//!
+//! `catch_up` reads new entries one by one as long as the *anchor*, the last object that was applied, is
+//! still in the bucket. Otherwise it reloads the whole log. `audit` lists the log to find other damage: a
+//! lost *base* (the oldest object that a new process needs), or *strays* (objects before a gap in the
+//! numbers). `refresh_if_changed` skips both for a while if the bucket's *change mark*, which changes with
+//! each announced write, is the same as before.
 
 use super::listing::Listing;
 use super::load::{FETCHES_IN_FLIGHT, LogObject, unless_missing};
@@ -19,7 +26,8 @@ const UNANNOUNCED_NS: i64 = 8 * MINUTE_NS;
 const MARK_AGE: Duration = Duration::from_secs(5);
 /// Time between two listings of the log, unless there is a reason for one.
 const AUDIT_NS: i64 = HOUR_NS;
-/// Maximum number of entries that a query reads one by one. For more, the whole log is read, unless the process does without it.
+/// Maximum number of entries that a query reads one by one. For more, the whole log is reloaded. The limit
+/// does not apply to a process that loads older blocks by day.
 const FOLLOWED_MAX: u64 = 128;
 
 impl Catalogue {
@@ -34,7 +42,7 @@ impl Catalogue {
         Box::pin(async move { self.bucket.unless_folder_away(&key_prefix(self.signal), read).await })
     }
 
-    /// Cause for which the bucket answers no request for this catalogue.
+    /// Returns the cause of the outage if the bucket answers no requests for this catalogue.
     pub(crate) fn outage(&self) -> Option<String> {
         self.bucket.folder_outage(&key_prefix(self.signal))
     }
@@ -126,8 +134,9 @@ impl Catalogue {
         })
     }
 
-    /// Repairs the log if it has lost its oldest object, which a lifecycle rule deletes first. One node of a cluster calls this
-    /// periodically, because none polls the log while the counters show all changes.
+    /// Repairs the log if it has lost its oldest object, which a lifecycle rule deletes first. One node of a
+    /// cluster calls this periodically, because no node polls the log while the cluster's change counters
+    /// cover all changes.
     ///
     /// # Errors
     /// Errors of [`Catalogue::refresh`].
@@ -173,6 +182,8 @@ impl Catalogue {
     pub(super) fn catch_up<'a>(&'a self, log: &'a mut LogStatus) -> BoxFuture<'a, Result<()>> {
         Box::pin(async move {
             let now_ns = self.clock.now_ns();
+            // From a stale state, a free number does not prove that the log ends there, because old entries
+            // may have been deleted.
             let is_continued = if self.is_stale(log) {
                 self.reads_by_day() && self.resume(log).await?
             } else {
@@ -249,6 +260,8 @@ impl Catalogue {
         })
     }
 
+    /// Reads entries up to `sequence`, which another node has reported. Reloads the whole log if following it
+    /// does not get there.
     async fn read_told(&self, sequence: u64) -> Result<()> {
         // The usual case does without the lock of the log, which a commit holds until its requests time out.
         let _turn = self.following.lock().await;
@@ -278,8 +291,8 @@ impl Catalogue {
         self.accept(entry).await;
     }
 
-    /// Applies `entry`, unless another task has done so. The local copy gets it first, so that no log is truncated on the strength
-    /// of an entry that the copy lacks.
+    /// Applies `entry`, unless another task has done so. The entry is first saved to the local copy of the
+    /// catalogue, so that no write-ahead log is truncated because of an entry that the copy lacks.
     pub(super) fn accept<'a>(&'a self, entry: &'a LogObject) -> BoxFuture<'a, ()> {
         Box::pin(async move {
             self.keep_entry(entry).await;
@@ -311,7 +324,7 @@ impl Catalogue {
 }
 
 impl LogStatus {
-    /// Whether `listing` has objects before a gap that this process has not united with the log.
+    /// Whether `listing` has objects before a gap that this process has not yet merged into the log.
     pub(super) fn has_new_strays(&self, listing: &Listing) -> bool {
         listing.strays.iter().any(|id| !self.undeletable.contains(id))
     }

@@ -1,8 +1,12 @@
 //! Blocks that are lost together with the part of the catalogue that listed them.
 //!
-//! The snapshot still says how many blocks their day had. If a repair finds fewer, it lists a *placeholder* for each tenant that may be
-//! affected: a block with the time range of the lost parts, and without an object. Queries, the status, backups, retention and
-//! `confirm-loss` treat it like any lost block. Its name has the number of blocks at which the day is complete again.
+//! The snapshot still says how many blocks their day had. If a repair finds fewer, it lists a *placeholder*
+//! for each tenant that may be affected: a block with the time range of the lost parts, and without an
+//! object. Queries, the status, backups, retention and `confirm-loss` treat it like any lost block.
+//!
+//! A placeholder's name has the number of blocks at which the day is complete again. If a day had 10 blocks
+//! and the repair finds only 7, the name contains `unknown-of-10`, and the placeholder is removed once the
+//! day has 10 blocks again.
 
 use super::blocks::folder_of;
 use super::entry::{Change, PartList, PartMeta, Tombstone};
@@ -27,7 +31,7 @@ pub(super) struct BesideLostParts {
     list: PartList,
     /// Parts that cannot be read.
     lost: Vec<PartMeta>,
-    /// Blocks that the entries behind the parts have removed.
+    /// Names of the blocks that later entries have removed.
     removed: Vec<String>,
 }
 
@@ -57,7 +61,8 @@ impl BesideLostParts {
         for day in self.lost.iter().map(|part| part.day.as_str()).collect::<BTreeSet<_>>() {
             let parts = self.list.parts.iter().filter(|part| part.day == day);
             let listed: usize = parts.map(|part| part.blocks as usize).sum();
-            // Blocks that came after the snapshot count, too. That may hide a loss, but never invents one.
+            // A block is accounted for if it was found, is in a readable part, or was removed. Blocks that
+            // were added after the snapshot count too, which may hide a loss but never reports a false one.
             let mut explained: HashSet<&str> = blocks_of_day(repaired, day, i64::MAX).into_iter().collect();
             explained
                 .extend(self.state.known_blocks().map(|meta| &*meta.name).filter(|name| day_of(name) == day));
@@ -117,6 +122,8 @@ impl Catalogue {
         if !loaded.is_damaged || loaded.listing.last() < known || self.list_parts().await?.is_empty() {
             return Ok(beside);
         }
+        // Walk back from the newest object to the last one with `reset`, which names the parts. Then apply
+        // the collected changes, oldest first, to the blocks of the readable parts.
         for id in loaded.listing.run.iter().rev() {
             let object = match self.read_object(&self.bucket, *id).await {
                 Err(error) if matches!(error.kind(), ErrorKind::Missing | ErrorKind::Corrupt) => break,

@@ -4,9 +4,12 @@
 //! a snapshot with parts ─▶ the parts that queries have needed ─▶ all entries behind the snapshot ─▶ view
 //! ```
 //!
-//! A view is a [`State`] that knows which parts it lacks. It serves reads alone: commits and repairs use the state of the catalogue,
-//! and no view counts as complete. Whatever is wrong with the snapshot, a part or an entry, the whole log is read instead, and
-//! repaired if necessary.
+//! A view is a [`State`] that knows which parts it lacks. It serves only reads: commits and repairs use the
+//! state of the catalogue, and no view counts as complete. If anything is wrong with the snapshot, a part or
+//! an entry, the whole log is read instead, and repaired if necessary.
+//!
+//! `state_with_parts` first tries `cached_view`, which needs no request, and then `build_view`.
+//! `limit_memory` runs periodically to renew the view and to drop older blocks from the state.
 
 use super::blocks::ListedBlock;
 use super::entry::{Change, ObjectKind, PartList, PartMeta};
@@ -25,9 +28,11 @@ use std::sync::atomic::Ordering;
 const BLOCK_BYTES: u64 = 500;
 /// The entries that are kept for the next view have at most this many lines in total.
 const ENTRY_LINES_MAX: usize = 1 << 15;
-/// Time after which a view is made of a newer snapshot. The parts of an older one stay in the bucket for an hour.
+/// Time after which the view is rebuilt from a newer snapshot. The parts of an older snapshot stay in the
+/// bucket for an hour.
 const SNAPSHOT_AGE_NS: i64 = 10 * MINUTE_NS;
-/// Time for which parts stay although they exceed the size of the cache, because a single query has needed that many.
+/// Time for which parts stay cached after their last use, even if one query has needed more than the cache
+/// size allows.
 const IDLE_NS: i64 = 10 * MINUTE_NS;
 
 /// Chooses the parts that a query needs; `None` for no further ones.
@@ -36,7 +41,7 @@ type QueryScope<'w> = Option<&'w (dyn Fn(&PartMeta) -> bool + Sync)>;
 /// Cache of the blocks that the state of the catalogue lacks.
 #[derive(Debug, Default)]
 pub(super) struct OlderDays {
-    /// Is locked after the tip, if both are.
+    /// If both this and `Catalogue::tip` are locked, the tip is locked first.
     cache: parking_lot::Mutex<DayCache>,
     /// Held while a view is made.
     building: tokio::sync::Mutex<()>,
@@ -44,7 +49,8 @@ pub(super) struct OlderDays {
 
 #[derive(Debug, Default)]
 struct DayCache {
-    /// Number of times that the state was replaced. What was read for an earlier one may belong to a log that is gone.
+    /// Number of times that the state was replaced. Data that was read in an earlier epoch may belong to a
+    /// log that is gone.
     epoch: u64,
     /// Snapshot of the view, and the time at which it was the newest.
     snapshot: Option<(Arc<Snapshot>, i64)>,
@@ -69,7 +75,7 @@ struct DayCache {
 pub(super) struct Snapshot {
     pub sequence: u64,
     pub list: PartList,
-    /// Its tombstones.
+    /// The tombstones of the snapshot, as a change.
     pub change: Change,
 }
 
@@ -130,7 +136,8 @@ impl DayCache {
         }
     }
 
-    /// Drops the parts that were used longest ago and `may_go`, until at most `blocks_max` are left. Returns whether it dropped one.
+    /// Drops the least recently used parts until at most `blocks_max` blocks are left. A part is dropped only
+    /// if `may_go` returns true for its hash and its time of last use. Returns whether any part was dropped.
     fn evict(&mut self, blocks_max: usize, may_go: impl Fn(&str, i64) -> bool) -> bool {
         let (mut blocks, before) =
             (self.parts.values().map(|part| part.blocks.len()).sum::<usize>(), self.parts.len());
@@ -202,7 +209,9 @@ impl Catalogue {
             .or_else(|| self.cached_view(Some(&|part| part.overlaps(tenant, range))))
     }
 
-    /// States with the blocks that this process holds. These are all, unless it can read older ones by day and need not maintain them.
+    /// Returns the states that together have the blocks in this process's memory: the catalogue's state and
+    /// the view. A process that maintains the signal alone, or cannot read older blocks by day, reads all
+    /// blocks and gets a single state.
     ///
     /// # Errors
     /// Errors of [`Catalogue::complete_state`].
@@ -248,7 +257,8 @@ impl Catalogue {
         usize::try_from(self.policy.cache_bytes / BLOCK_BYTES).unwrap_or(usize::MAX)
     }
 
-    /// The view after all entries of the state, if it has the `wanted` blocks and the entries are in memory.
+    /// Brings the cached view up to date with the state, and returns it. `None` if the view lacks `wanted`
+    /// parts, or if an entry that it needs is not in memory.
     fn cached_view(&self, wanted: QueryScope<'_>) -> Option<Arc<State>> {
         let (sequence, mut cache) = (self.state().sequence, self.older.cache.lock());
         let (known, (snapshot, _)) = cache.view.clone().zip(cache.snapshot.clone())?;
@@ -272,8 +282,9 @@ impl Catalogue {
         Some(view)
     }
 
-    /// Makes a view of the cached parts and the parts with the `wanted` blocks. `None` if the whole log must
-    /// be read instead. The caller holds `building`.
+    /// Builds a view from the cached parts and the parts with the `wanted` blocks. `None` if the whole log
+    /// must be read instead. `is_forced` builds a view even if the state is complete, and always looks for
+    /// the newest snapshot. The caller holds `building`.
     fn build_view<'a>(
         &'a self,
         wanted: QueryScope<'a>,
@@ -308,6 +319,8 @@ impl Catalogue {
         self.find_snapshot(sequence, self.anchor(), self.older.snapshot()).await
     }
 
+    /// Makes one attempt to build and cache a view. Reuses a recently found snapshot unless `looks_again` is
+    /// set.
     async fn try_build_view(&self, wanted: QueryScope<'_>, looks_again: bool) -> Result<Option<Arc<State>>> {
         let (sequence, anchor, epoch, known) = {
             let (tip, cache) = (self.tip.lock(), self.older.cache.lock());
@@ -396,7 +409,7 @@ impl Catalogue {
         Ok(Some(Arc::new(Snapshot { sequence: at, list: object.list, change })))
     }
 
-    /// The entries behind `snapshot` up to `last`, with their numbers.
+    /// Returns the entries after `snapshot` up to `last`, with their numbers.
     pub(super) async fn entries_behind(&self, snapshot: u64, last: u64) -> Result<Vec<(u64, Arc<Change>)>> {
         let read = |next: u64| async move {
             let cached = self.older.cache.lock().entries.get(&next).cloned();

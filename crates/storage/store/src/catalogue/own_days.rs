@@ -1,8 +1,13 @@
 //! The catalogue of one of several compactors: it loads the days that it owns and the newest ones, and knows only the names of the
 //! other blocks.
 //!
-//! Entries apply to unloaded blocks as to loaded ones, so the state always knows exactly which blocks are listed, and in which order.
-//! Their descriptions are read from the parts of a snapshot when a day is needed. In any doubt, the whole log is read instead.
+//! Entries apply to unloaded blocks as to loaded ones, so the state always knows exactly which blocks are
+//! listed, and in which order. Their descriptions (`BlockMeta`) are read from the parts of a snapshot when a
+//! day is needed. If that finds damage, the whole log is read instead.
+//!
+//! `state_for_maintenance` reads all names once (`read_names`). On each call it loads the days that this
+//! process has taken over (`load_held_days`). `unload_other_days` drops the descriptions of the other older
+//! days.
 
 use super::blocks::{Day, Descriptions, ListedBlock, NameHash, date_of, folder_of};
 use super::entry::{Change, PartMeta};
@@ -18,7 +23,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-/// The newest days stay loaded until their blocks reach this fraction of the threshold for a large catalogue.
+/// The newest days stay loaded until they have `PartPolicy::large_blocks / NEWEST_SHARE` blocks.
 const NEWEST_SHARE: usize = 8;
 /// Attempts to load days that keep changing. The next round of maintenance continues with them.
 const LOAD_ATTEMPTS: usize = 3;
@@ -27,7 +32,7 @@ const LOAD_ATTEMPTS: usize = 3;
 #[derive(Clone)]
 struct KeptDays {
     held_days: HeldDays,
-    /// Days with later rows stay for queries and outlines, whoever owns them.
+    /// Days with rows after this time stay loaded for queries and outlines, whoever owns them.
     newest_after_ns: i64,
 }
 
@@ -48,10 +53,10 @@ fn is_damage(error: &Error) -> bool {
 /// A day with its tenant and folder.
 type NamedDay = (Tenant, Arc<str>, Arc<Day>);
 
-/// A snapshot, and the entries behind it with their numbers.
+/// A snapshot, and the entries after it with their numbers.
 type Source = (Arc<Snapshot>, Vec<(u64, Arc<Change>)>);
 
-/// Loads days of the state after one entry.
+/// Loads days as they were after entry `sequence`.
 pub(super) struct DayReader<'c> {
     catalogue: &'c Catalogue,
     sequence: u64,
@@ -185,6 +190,7 @@ impl Catalogue {
         Ok(())
     }
 
+    /// Returns the days that have loaded blocks, but need not stay loaded.
     fn needless_days(&self) -> Vec<NamedDay> {
         let snapshot = self.older.snapshot().filter(|_| !self.needs_all_blocks.load(Ordering::SeqCst));
         let Some(kept) = snapshot.map(|snapshot| self.kept_days(&snapshot)) else { return Vec::new() };
@@ -194,6 +200,7 @@ impl Catalogue {
     fn kept_days(&self, snapshot: &Snapshot) -> KeptDays {
         let mut parts: Vec<&PartMeta> = snapshot.list.parts.iter().collect();
         parts.sort_unstable_by_key(|part| Reverse(part.max_ns));
+        // Skip the newest parts until they have enough blocks. The end of the next part is the cut-off time.
         let mut newer_blocks = 0;
         let first_older = parts.into_iter().find(|part| {
             let is_older = newer_blocks >= self.policy.large_blocks / NEWEST_SHARE;
@@ -217,7 +224,8 @@ impl Catalogue {
             }
             let (mut reader, mut loaded) = (self.day_reader(state.sequence), Vec::new());
             drop(state);
-            // The days that it has handed over go first, or it would hold two shares.
+            // Unload the days that this process has handed over first, or it would hold both its old and its
+            // new days.
             self.unload_other_days().await?;
             for (date, named) in by_date {
                 let days = reader.load(&date, named.iter().map(|(.., day)| day.clone()).collect()).await?;
@@ -249,7 +257,8 @@ impl Catalogue {
         let mut read = self.read_day_by_day(&snapshot).await?;
         let stored = StoredDays::new(&read, &snapshot.list.parts);
         let mut log = self.log.lock().await;
-        // Queries apply entries without that lock, and a refresh may have read the whole log before it.
+        // Queries apply entries without the log's lock, so keep catching up until `read` is at the same entry
+        // as the state. A refresh may also have read the whole log before the lock was taken.
         while !self.state().has_all_names() {
             for (sequence, change) in self.entries_behind(read.sequence, self.state().sequence).await? {
                 read.apply(sequence, &change);

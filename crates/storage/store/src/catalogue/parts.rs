@@ -1,12 +1,15 @@
-//! Parts: the snapshots and repairs of a large catalogue name objects that have its blocks, a few thousand of one day each.
+//! Parts of a large catalogue. Its snapshots and repairs do not list the blocks themselves. They name
+//! *parts*, which are separate objects that each list a few thousand blocks of one day.
 //!
 //! ```text
 //! snapshot 41 ─▶ Monday a, Monday b, Tuesday a
 //! snapshot 99 ─▶ Monday a, Monday b,            Tuesday a', Tuesday b       only the last two are written
 //! ```
 //!
-//! The blocks of a day are sorted by tenant and position, and cut behind those whose names have a certain hash. So a change moves no
-//! other cut. An object that lacks a part is damaged as a whole: it never gives a state with fewer blocks.
+//! The blocks of a day are sorted by tenant and position, and a part ends after each block whose name hash is
+//! a multiple of `PartPolicy::part_blocks`. These boundaries depend only on the names, so a change leaves the
+//! other parts as they are. A snapshot or repair that lacks a part counts as damaged as a whole: it never
+//! gives a state with fewer blocks.
 
 use super::blocks::{Day, ListedBlock, Revision};
 use super::entry::{
@@ -41,7 +44,8 @@ type PartSizes = HashMap<String, u64>;
 /// A fact about the cluster that may change at any time.
 type Condition = Arc<dyn Fn() -> bool + Send + Sync>;
 
-/// Returns the rank that owns the days of a tenant which this process works on; `None` for no days.
+/// Returns, for a tenant, the rank whose days this process works on. `None` if it works on no days of that
+/// tenant.
 pub(super) type HeldDays = Arc<dyn Fn(&Tenant) -> Option<Rank> + Send + Sync>;
 
 /// Decides when the blocks of a catalogue are stored in parts, and how many of them a process holds.
@@ -100,7 +104,7 @@ pub(super) struct StoredDays(BTreeMap<String, Arc<StoredDay>>);
 
 #[derive(Debug, Default)]
 struct StoredDay {
-    /// The in-memory days whose blocks the parts have.
+    /// Revisions of the in-memory days (one per tenant) that the parts were made from.
     sources: Vec<Revision>,
     parts: Vec<PartMeta>,
 }
@@ -244,6 +248,7 @@ impl Catalogue {
             let mut reader = self.day_reader(state.sequence);
             for (name, days) in days {
                 let before = stored.0.get(&name).cloned().unwrap_or_default();
+                // Reuse the stored parts, unless the day has changed or one of them is lost.
                 if !before.has_exactly(&days) || !before.parts.iter().all(|part| self.is_listed(part, &sizes))
                 {
                     let days = reader.load(&name, days).await?;
@@ -263,7 +268,8 @@ impl Catalogue {
         })
     }
 
-    /// Writes the parts of a day that the bucket lacks, and returns all.
+    /// Cuts a day into parts, writes those that the bucket lacks, and returns all of them. `before` has the
+    /// day's previous parts.
     fn write_day<'a>(
         &'a self,
         (name, days): (&'a str, &'a [Arc<Day>]),
@@ -293,7 +299,8 @@ impl Catalogue {
         })
     }
 
-    /// Reads `parts`. One fails with [`ErrorKind::Missing`] or [`ErrorKind::Corrupt`] unless it has the bytes that were written.
+    /// Reads `parts`. A part fails with [`ErrorKind::Missing`] or [`ErrorKind::Corrupt`] unless it has the
+    /// bytes that were written.
     pub(super) fn read_parts(
         &self,
         parts: Vec<PartMeta>,
@@ -401,8 +408,9 @@ impl Catalogue {
 
     /// Deletes the parts that no snapshot names, and that were written for an object before the log's first one.
     ///
-    /// That object is a snapshot which has stood for an hour, so nobody is still writing an earlier one. An entry with `reset` names
-    /// only parts that were written for it or for the numbers that it lost.
+    /// The log's first object must be a snapshot that is at least an hour old, so nobody is still writing an
+    /// earlier one. Only snapshots need to be read, because an entry with `reset` names only parts that were
+    /// written for it, or for numbers that it tried and lost to other writers.
     async fn delete_unused_parts(&self, log: &LogStatus, mut unused: PartSizes) -> Result<()> {
         let listing = self.list_log().await?;
         let Some(&(first, ObjectKind::Snapshot)) = listing.run.first() else { return Ok(()) };

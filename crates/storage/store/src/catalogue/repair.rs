@@ -6,9 +6,10 @@
 //!   └────────────────────────────────────────────────────────────────────────────────────────────────────────────────┘
 //! ```
 //!
-//! A repair takes the next number if the end of the log is still there, so that it races with commits as any entry does. Otherwise
-//! nobody knows which numbers were used, and it jumps to one that the clock gives. Deleting the objects before the gap takes the
-//! anchors of their writers away, and the next load finds what they have committed until then.
+//! A repair takes the next number if the end of the log is still there, so that it races with commits as any
+//! entry does. Otherwise nobody knows which numbers were used, and it *jumps* to a much higher one: the
+//! current time in microseconds. It then deletes the objects before the gap. Writers that still follow these
+//! objects lose their anchors, and the next load finds what they have committed until then.
 
 use super::entry::{Header, ObjectKind};
 use super::listing::ObjectId;
@@ -22,7 +23,7 @@ use model::BoxFuture;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-/// Least distance of a jump, for a clock that is behind.
+/// Minimum number of entry numbers that a jump skips, in case the clock is behind.
 const JUMP_MIN: u64 = 1 << 20;
 /// Maximum number of rounds of loading and repairing.
 const ROUNDS_MAX: usize = 8;
@@ -98,7 +99,7 @@ impl Catalogue {
         })
     }
 
-    /// Returns false if the current state is newer.
+    /// Makes `loaded` the current state. Returns false, and changes nothing, if the current state is newer.
     pub(super) fn publish(&self, log: &mut LogStatus, loaded: LoadedLog) -> bool {
         let mut tip = self.tip.lock();
         if loaded.state.sequence < self.state().sequence {
@@ -116,7 +117,8 @@ impl Catalogue {
         true
     }
 
-    /// Writes a snapshot if the end of the damaged log continues the own state, as when the oldest objects have expired.
+    /// Writes a snapshot of this process's state if the end of the damaged log continues that state, as when
+    /// the oldest objects have expired. Returns whether the snapshot now exists.
     async fn put_back_snapshot(&self, log: &mut LogStatus, loaded: &LoadedLog) -> Result<bool> {
         let anchor = self.anchor().filter(|_| self.state().is_complete());
         if anchor.is_none() || !self.is_anchored(anchor).await? || !self.follow(u64::MAX).await? {
@@ -135,7 +137,8 @@ impl Catalogue {
         Ok(true)
     }
 
-    /// Adds to the log what it lacks. Returns whether it must be loaded again.
+    /// Adds to the log what it lacks. Returns whether it must be loaded again. `lacks_entries` says that
+    /// entries are known to be lost, so the bucket must be searched for their blocks.
     fn repair<'a>(
         &'a self,
         log: &'a mut LogStatus,
@@ -143,6 +146,8 @@ impl Catalogue {
         lacks_entries: bool,
     ) -> BoxFuture<'a, Result<bool>> {
         Box::pin(async move {
+            // `last` is the end of the loaded log. `known` is the highest entry that this process has applied
+            // or was told about.
             let (own, last) = (self.state(), loaded.state.sequence);
             let (known, has_strays) = (own.sequence.max(log.told), log.has_new_strays(&loaded.listing));
             if last < known && self.list_log().await?.last() >= known {
@@ -166,6 +171,8 @@ impl Catalogue {
             let mut obsolete = loaded.listing.strays.clone();
             if is_broken || united.is_some() {
                 let anchor = self.anchor();
+                // Jump if the log has certainly lost its end, or if it may have and the anchor does not prove
+                // otherwise.
                 let may_lack_end = last == known || loaded.is_damaged && known > 0;
                 let jumps =
                     last < known || may_lack_end && (anchor.is_none() || !self.is_anchored(anchor).await?);
@@ -188,7 +195,8 @@ impl Catalogue {
         })
     }
 
-    /// How far the own state can be trusted. `is_ahead` says that the log ends before it.
+    /// Returns how far this process's state can be trusted. `is_ahead` says that the log ends before that
+    /// state.
     fn freshness(&self, log: &LogStatus, is_ahead: bool) -> Freshness {
         // Nobody else deletes the blocks of a single server, however long it was down.
         if self.is_watching(log) || is_ahead && self.bucket.is_alone() {
@@ -200,8 +208,9 @@ impl Catalogue {
         }
     }
 
-    /// Commits `state` as an entry with `reset`, at `sequence` or behind the entries that were faster. Returns false if one of them
-    /// is a repair, too.
+    /// Commits `state` as an entry with `reset`. If other writers take `sequence` first, applies their
+    /// entries and tries the next number. Returns false if one of these entries is a repair too, or is
+    /// missing or damaged.
     async fn write_reset(
         &self,
         mut sequence: u64,

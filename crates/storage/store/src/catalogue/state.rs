@@ -1,4 +1,11 @@
 //! State of the catalogue after an entry.
+//!
+//! A state need not have all blocks. There are three levels:
+//!
+//! - `is_complete`: all blocks are loaded.
+//! - `has_all_names`: some days may be unloaded, but the names of their blocks are known.
+//! - Neither: the state has only the newest blocks, or only the blocks of some parts. `covers` says which
+//!   queries it can answer.
 
 use super::blocks::{Day, ListedBlock, TenantBlocks, date_of};
 use super::entry::{Change, Checkpoint, PartMeta, TakenRecords, Tombstone};
@@ -20,18 +27,18 @@ const TAKEN_KEPT_NS: i64 = 30 * DAY_NS;
 pub struct State {
     /// Number of the last entry.
     pub sequence: u64,
-    /// Set if the state lacks some blocks. Blocks that have no row from this time on may be missing.
+    /// Set if the state lacks some blocks. A block may be missing if all its rows are older than this time.
     pub(super) since_ns: Option<i64>,
     /// Whether the missing blocks are only unloaded, so that their names are known.
     knows_missing_names: bool,
-    /// Parts whose blocks are missing, too.
+    /// Parts of a snapshot that were not read. Their blocks are missing too, whatever `since_ns` says.
     pub(super) unread: Arc<[PartMeta]>,
     /// Blocks by tenant. Rows with equal time are returned in this order: new blocks are at the end,
     /// compacted blocks take the position of their inputs.
     blocks: BTreeMap<Tenant, Arc<TenantBlocks>>,
-    /// Last record in blocks, by log and tenant.
+    /// For each write-ahead log and tenant, the position of the last record whose rows are in blocks.
     checkpoints: BTreeMap<String, Arc<BTreeMap<Tenant, Position>>>,
-    /// Records whose rows another process has written to blocks, by log.
+    /// For each write-ahead log, the ranges of records whose rows another process has written to blocks.
     taken: BTreeMap<String, Arc<Vec<TakenRecords>>>,
     /// Tombstones of objects that were not deleted yet, by name.
     removed: Arc<BTreeMap<String, Tombstone>>,
@@ -51,7 +58,7 @@ impl State {
         Self { since_ns: Some(i64::MIN), unread: unread.into(), ..Self::default() }
     }
 
-    /// Adds blocks at the positions that they have. All of them must come before the first change.
+    /// Adds blocks at their stored positions. All calls must come before the first `apply`.
     pub(super) fn place(&mut self, blocks: &[ListedBlock]) {
         for of_tenant in blocks.chunk_by(|one, next| one.meta.tenant == next.meta.tenant) {
             let listed = Arc::make_mut(self.blocks.entry(of_tenant[0].meta.tenant.clone()).or_default());
@@ -117,7 +124,8 @@ impl State {
         }
     }
 
-    /// Returns a snapshot with at most the `count` newest blocks, and the time starting at which no omitted block has rows.
+    /// Returns a time, and a snapshot with every block that has rows at or after that time. These are at most
+    /// `count` blocks.
     pub(super) fn outline(&self, count: usize, now_ns: i64) -> (i64, Change) {
         let since_ns = self.start_of_newest(count);
         let newest =
@@ -128,11 +136,13 @@ impl State {
         )
     }
 
-    /// Returns the earliest start of an open-ended range in which at most `count` blocks have rows and no block is missing.
+    /// Returns the earliest time from which at most `count` blocks have rows, and no block is missing. With
+    /// `count` 2 and blocks that end at 10, 20 and 30, it is 11.
     fn start_of_newest(&self, count: usize) -> i64 {
         let mut days: Vec<_> = self.blocks.values().flat_map(|blocks| blocks.all_days()).collect();
         days.sort_unstable_by_key(|(_, day)| Reverse(day.max_ns()));
-        // Holds the ends of the newest blocks, and of one more.
+        // A min-heap of the latest `count + 1` end times. When it is full, its top belongs to the newest
+        // block that is left out.
         let mut ends_ns: BinaryHeap<Reverse<i64>> = BinaryHeap::new();
         let last_left_out = |ends_ns: &BinaryHeap<Reverse<i64>>| {
             ends_ns.peek().filter(|_| ends_ns.len() > count).map(|end_ns| end_ns.0)
@@ -217,6 +227,8 @@ impl State {
         self.knows_missing_names && self.blocks.get(tenant).is_none_or(is_loaded)
     }
 
+    /// Like `as_change`, without the blocks. Leaves out expired taken records, and the checkpoints of
+    /// write-ahead logs that were retired more than `TAKEN_KEPT_NS` ago.
     pub(super) fn without_blocks(&self, now_ns: i64) -> Change {
         let is_recent = |taken: &&TakenRecords| now_ns.saturating_sub(taken.at_ns) < TAKEN_KEPT_NS;
         let is_gone = |taken: &TakenRecords| taken.is_retirement() && !is_recent(&taken);

@@ -1,7 +1,12 @@
-//! Union of the log with all else that is known: the state of this process, stray objects of the log, and the blocks in the bucket.
+//! Merges the log with everything else that is known: the state of this process, stray objects of the log,
+//! and the blocks in the bucket. Each of these sources is a *side*.
 //!
-//! A block belongs to the union unless any side has a tombstone for it. Checkpoints and taken records are facts on whichever side
-//! they are.
+//! As a rule, a block belongs to the union unless a side has a tombstone for it; `missing_blocks` has the
+//! exceptions. Checkpoints and taken records are accepted from any side.
+//!
+//! `unite` reads the stray objects (`read_remains`), works out which blocks and tombstones the log lacks
+//! (`missing_blocks`), and applies them. Finally, it adds placeholders for blocks that were lost together
+//! with a part.
 
 use super::blocks::folder_of;
 use super::entry::{Change, Tombstone};
@@ -26,7 +31,7 @@ const LISTED_FOLDERS_MAX: usize = 32;
 /// An object that is newer than its tombstone by more than this was deleted and put again. The margin is for the clock of the bucket.
 const PUT_AGAIN_NS: i64 = MINUTE_NS;
 
-/// Knowledge of a process beside the log that it has loaded.
+/// The facts that this process knows in addition to the log that it has loaded.
 pub(super) struct Knowledge {
     pub own: Arc<State>,
     /// Blocks whose objects were deleted lately, oldest first.
@@ -55,7 +60,7 @@ struct Sides<'a> {
     own: &'a State,
     /// Combined effect of the objects that are no part of an intact log.
     remains: &'a State,
-    /// Blocks that a log lists whose only damage is in parts.
+    /// If only parts of the log are damaged, the blocks that the rest of the log lists.
     beside_lost_parts: &'a State,
     /// Blocks that any side has deleted.
     deleted: HashSet<&'a str>,
@@ -66,7 +71,8 @@ impl Sides<'_> {
         [self.log, self.own, self.remains].iter().any(|state| state.has_tombstone(name))
     }
 
-    /// Whether a side or one of the `found` objects has a block that the own state should know, and does not.
+    /// Whether the log, the remains or the `found` objects have a block that this process's state lacks,
+    /// although it covers that time.
     fn has_newer_blocks(&self, found: &[BlockMeta]) -> bool {
         let listed = [self.log, self.remains].into_iter().flat_map(State::known_blocks);
         listed.map(|meta| &**meta).chain(found).any(|meta| {
@@ -76,7 +82,8 @@ impl Sides<'_> {
         })
     }
 
-    /// Blocks that the log neither lists nor has removed.
+    /// Returns the blocks that this process or the remains know, and that the log neither lists nor has
+    /// removed.
     fn unlisted(&self) -> Vec<&Arc<BlockMeta>> {
         let others = self
             .remains
@@ -88,7 +95,8 @@ impl Sides<'_> {
         self.own.known_blocks().chain(others).filter(is_unlisted).collect()
     }
 
-    /// Tombstones that the log lacks. A block that was deleted long ago has one of the time 0.
+    /// Returns the tombstones that the log lacks. A block that the log still lists, but whose object was
+    /// already deleted, gets a tombstone with the time 0.
     fn unknown_tombstones(&self) -> Vec<Tombstone> {
         let deleted = self.deleted.iter().filter_map(|name| {
             let tenant = Tenant::new(name.split('/').next()?).ok()?;
@@ -166,7 +174,11 @@ impl Catalogue {
         Ok(remains)
     }
 
-    /// The blocks and tombstones that the log lacks.
+    /// Returns the blocks and tombstones that the log lacks, after checking them against the bucket.
+    ///
+    /// A block is added if its object exists. A block without an object is added only if it is known to be
+    /// lost rather than compacted away (see `Freshness`), so that queries report the loss. A tombstone is
+    /// left out if its object was put again later, or if its object exists and the day has a lost block.
     async fn missing_blocks(&self, sides: &Sides<'_>, knowledge: &Knowledge) -> Result<Change> {
         // The blocks are listed after the entries are read, so no checkpoint covers a block that the listing has missed.
         let objects = if knowledge.lacks_entries { self.listed_blocks().await? } else { Vec::new() };
@@ -193,6 +205,8 @@ impl Catalogue {
         let mut known: HashSet<&str> = removed.iter().map(|tombstone| tombstone.name.as_str()).collect();
         added.retain(|meta| (exists(&meta.name) || is_lost(&meta.name)) && known.insert(&meta.name));
         let found = self.read_unknown_blocks(&objects, sides.log, known).await?;
+        // Whether to trust that a block in this process's state that has no object is lost, and was not
+        // compacted away.
         let vouches_for_own = match knowledge.freshness {
             Freshness::Current => true,
             Freshness::Unknown => !days_with_losses.is_empty() && !sides.has_newer_blocks(&found),
@@ -207,6 +221,8 @@ impl Catalogue {
             let (block, blocks) = (&meta.name, left_out.len());
             tracing::warn!(block, blocks, "the catalogue leaves out blocks that were compacted or are lost");
         }
+        // A complete state of this process has its blocks in the right order. The other blocks follow, sorted
+        // by arrival.
         let is_own = |meta: &BlockMeta| sides.own.is_complete() && sides.own.has(&meta.tenant, &meta.name);
         let (mut added, mut others): (Vec<_>, Vec<_>) =
             added.into_iter().map(|meta| (**meta).clone()).partition(is_own);
@@ -248,8 +264,8 @@ impl Catalogue {
         Ok(times.into_iter().flatten().collect())
     }
 
-    /// Objects of all blocks of this signal. The folders of few tenants are listed one by one, so that the blocks of other signals
-    /// cost nothing.
+    /// Lists the objects of all blocks of this signal. If there are few tenants, their folders are listed one
+    /// by one, which avoids listing the blocks of other signals.
     pub(crate) async fn listed_blocks(&self) -> Result<Vec<Object>> {
         let word = self.signal.name();
         let mut prefixes: Vec<_> =

@@ -1,4 +1,8 @@
 //! Sequential reader of a block.
+//!
+//! The cursor does no I/O itself. Its caller repeats these steps: fetch the `ranges_to_fetch`, pass the bytes
+//! to `add_fetched`, call `decode_next`, and take the result with `next_stream` and `next_run`.
+//! `Engine::read_next_run` does all of this for one run.
 
 use crate::block::{Block, Layout, PagePlan, PlannedRun, sort_key};
 use crate::block_cache::RoundTrips;
@@ -20,7 +24,7 @@ const BATCH_BYTES: u64 = page::PAGE_BYTES;
 /// Sort key of a stream in a block, see [`sort_key`].
 pub type SortKey = (Vec<u8>, Labels);
 
-/// Runs that are decoded together, by page. No run of a later batch comes before one of them.
+/// Runs that are decoded together, grouped by page. All runs of a batch come before those of the next batch.
 type Batch = Vec<PagePlan>;
 
 /// Cursor over the runs of some streams of a block. The runs of each stream come oldest first. Streams ascend if the block has no
@@ -33,7 +37,8 @@ pub struct BlockCursor {
     row_count: u64,
     /// All pages with runs of the streams, in the order of the block.
     pages: Vec<PagePlan>,
-    /// Time range whose rows are returned by stream; `None` if all rows are returned in the order of the block.
+    /// The time range that `seek` has set, whose rows are returned sorted by stream. `None` if all rows are
+    /// returned in the order of the block.
     window: Option<TimeRange>,
     /// Batches that were not decoded yet.
     pending: VecDeque<Batch>,
@@ -43,7 +48,7 @@ pub struct BlockCursor {
     fetched: BTreeMap<usize, Vec<Bytes>>,
     /// Runs of the last decoded batch, by ordinal.
     runs: VecDeque<(u32, RowColumns)>,
-    /// Stream of the next run.
+    /// The ordinal, the stream and the sort key of the next run.
     next: Option<(u32, Arc<Stream>, SortKey)>,
     /// Memory of fetched and decoded pages.
     lease: Lease,
@@ -98,6 +103,8 @@ impl BlockCursor {
         };
         let mut runs: Vec<_> = self.pages.iter().enumerate().flat_map(of_page).collect();
         runs.sort_by_key(|(_, run)| run.ordinal);
+        // Cut the runs into batches of about `BATCH_BYTES`. Each batch groups its runs by the page's position
+        // in `pages`.
         let (mut batches, mut bytes) = (Vec::<BTreeMap<usize, Vec<PlannedRun>>>::new(), 0u64);
         for (at, run) in runs {
             bytes = bytes.saturating_add(run.bytes);

@@ -30,14 +30,16 @@ use std::time::Instant;
 const SAVED_PERCENT_MIN: u64 = 5;
 /// A block that retention removes within this time is not rewritten.
 const LIFETIME_NS_MIN: i64 = DAY_NS;
-/// Blocks that are replaced before the next ones are chosen, so that a long history does not hold up the blocks of new days.
+/// Number of replaced blocks after which the groups are planned again, so that a long history does not hold
+/// up the blocks of new days.
 const PLANNED_BLOCKS_MAX: usize = 256;
 
 fn size_bytes(blocks: &[Arc<BlockMeta>]) -> u64 {
     blocks.iter().map(|meta| meta.size_bytes).sum()
 }
 
-/// The first block of each group, which names its job in a round, and the groups by the names of these blocks.
+/// Returns the first block of each group, which identifies the group's job in a round, and a map from that
+/// block's name to the group.
 fn jobs(groups: Vec<Group>) -> (Vec<Arc<BlockMeta>>, HashMap<String, Group>) {
     let job = |group: Group| Some((group.first()?.clone(), (group.first()?.name.clone(), group)));
     groups.into_iter().filter_map(job).unzip()
@@ -127,6 +129,8 @@ impl Engine {
         // Held during compaction as well, so that only one store at a time needs the memory for it.
         let _turn = self.unmergeable_blocks.lock().await;
         let mut replaced = 0;
+        // Each pass removes at least one block from `group`: the blocks that are done, or the one that has
+        // failed.
         while let Some(inputs) = self.next_inputs(&group).await? {
             let done = match self.encode_blocks(&inputs, mode, &mut replaced).await {
                 Ok(done) => done,
@@ -171,6 +175,8 @@ impl Engine {
         replaced: &mut usize,
     ) -> Result<Group, MergeError> {
         let (began, cursors) = (Instant::now(), self.open_inputs(inputs).await?);
+        // These blocks are dense already, but the catalogue has lost that mark. Restore it, and let the
+        // caller plan the rest again.
         let dense = inputs.iter().zip(&cursors).filter(|(_, cursor)| cursor.block.is_dense());
         let dense: Group = dense.map(|(meta, _)| meta.clone()).collect();
         if !dense.is_empty() {
@@ -206,6 +212,8 @@ impl Engine {
         let mut target = self.merge_target(&inputs)?;
         (target.options.is_dense, target.is_limited_by_keys) = (is_dense, true);
         let outputs = self.write_output(inputs, target, mode, RemovedName::Put).await?.metas;
+        // In the catalogue, `is_dense` means "done", so it is also set for a merge without the dense
+        // encoding.
         Ok(outputs.into_iter().map(|meta| BlockMeta { is_dense: true, ..meta }).collect())
     }
 

@@ -1,4 +1,12 @@
 //! Compaction plan: chooses the blocks to compact next.
+//!
+//! `compatible_blocks` splits a tenant's blocks into sets that may be mixed. Within a set, the candidates are
+//! the blocks that are less than half full. `longest_group` picks the longest sequence of candidates that
+//! fits into memory and meets the `MergeThreshold`.
+//!
+//! The threshold avoids rewriting a large block for a small gain. Blocks of 40, 5, 5 and 5 MiB are not all
+//! compacted together while their day still receives rows, because 40 is more than 15. Once the day is cold
+//! they are, because 40 is less than 4 × 15.
 
 use crate::block::BlockMeta;
 use base::unit::HOUR_NS;
@@ -72,9 +80,11 @@ pub fn plan_merge(
 /// Groups `blocks` into sets that may be compacted together: blocks from one day that lie on the same side of
 /// all `separation_times`. Each set has ascending indices.
 pub fn compatible_blocks(blocks: &[Arc<BlockMeta>], separation_times: &[i64]) -> Vec<Vec<usize>> {
-    // Blocks whose samples were downsampled are not compacted with others, which still have to be.
+    // Blocks whose samples were downsampled are not compacted with blocks that have yet to be downsampled.
     let mut days: BTreeMap<_, Vec<usize>> = BTreeMap::new();
     for (at, meta) in blocks.iter().enumerate() {
+        // The separation times cut the receive times into parts. `parts` says in which parts the block begins
+        // and ends.
         let part = |ns: i64| separation_times.partition_point(|time_ns| *time_ns < ns);
         let last_ns = meta.received_max_ns.saturating_sub(CLOCK_DIFFERENCE_MAX_NS);
         let parts = (part(meta.received_min_ns), part(last_ns.max(meta.received_min_ns)));
@@ -118,7 +128,8 @@ fn longest_group(
     (!best.is_empty()).then(|| best.iter().map(|at| blocks[*at].clone()).collect())
 }
 
-/// The blocks of `small` (ascending indices) from position `start` on, as far as one merge with `memory_bytes` can take them.
+/// Returns the longest sequence of the blocks `small` (ascending indices), from position `start` on, that one
+/// merge can take with `memory_bytes` of memory.
 pub fn joinable_blocks<'b>(
     blocks: &'b [Arc<BlockMeta>],
     small: &'b [usize],
@@ -147,8 +158,9 @@ fn can_join(blocks: &[Arc<BlockMeta>], small: &[usize], first: usize, at: usize,
     })
 }
 
-/// Bytes of rows that a group from `first` to `last` leaves out, although they lie within its time. A query holds them all at once,
-/// because it looks for duplicates wherever runs of a stream overlap.
+/// Returns the bytes of rows in the blocks that a group from `first` to `last` skips, although they lie
+/// within its time range. A query holds all these rows at once, because it looks for duplicates wherever runs
+/// of a stream overlap.
 fn passed_bytes(blocks: &[Arc<BlockMeta>], small: &[usize], first: usize, last: usize) -> u64 {
     let is_within =
         |meta: &&Arc<BlockMeta>| meta.max_ns >= blocks[first].min_ns && meta.min_ns <= blocks[last].max_ns;

@@ -1,8 +1,9 @@
 //! Recognises lost blocks that compaction built from a backup's blocks. After a restore their rows are back,
 //! so they leave the catalogue.
 //!
-//! No block names its inputs, and its times of receipt do not tell whether a node has flushed a part of it after the backup. So the
-//! compaction is repeated, and must give the times and the numbers of rows and bytes that the catalogue has of the lost blocks.
+//! A block does not name its inputs, and its receive times do not show whether it has rows that a node
+//! flushed after the backup. So the compaction is repeated on the backup's blocks. Its result must have the
+//! same times, number of rows and number of bytes as the catalogue records for the lost blocks.
 
 use crate::block::{Block, BlockMeta, BlockOptions};
 use crate::catalogue::{Catalogue, Change, State, unless_missing};
@@ -14,10 +15,10 @@ use std::sync::Arc;
 
 /// Memory for repeating a compaction. If it needs more, its blocks stay listed as lost.
 const MEMORY_BYTES: u64 = 1 << 30;
-/// Bytes of rows in each of its outputs, which are only counted.
+/// Bytes of rows in each output block of the repeated compaction. These blocks are only counted, not stored.
 const OUTPUT_BYTES: u64 = 32 << 20;
 
-/// The first and the last time of some rows, and of their receipt.
+/// The first and last timestamp of some rows, and their first and last receive time.
 #[derive(Clone, Copy, PartialEq, Eq)]
 struct Extent {
     rows_ns: (i64, i64),
@@ -41,7 +42,7 @@ impl Extent {
     }
 }
 
-/// Adds a block to numbers of rows and of raw bytes.
+/// Adds the rows and raw bytes of a block to a running total.
 fn add_size((rows, bytes): (u64, u64), meta: &BlockMeta) -> (u64, u64) {
     (rows.saturating_add(meta.rows), bytes.saturating_add(meta.raw_bytes))
 }
@@ -56,7 +57,7 @@ pub struct RestoredInputs<'a> {
 }
 
 impl RestoredInputs<'_> {
-    /// Removes the lost blocks from `target` that have no other rows than these inputs.
+    /// Removes from `target` the lost blocks whose rows are all in these inputs.
     pub async fn remove_lost_outputs(&self, target: &Catalogue) -> Result<()> {
         target.refresh().await?;
         let names: HashSet<&str> = self.blocks.iter().map(|meta| meta.name.as_str()).collect();
@@ -83,7 +84,8 @@ impl RestoredInputs<'_> {
         Ok(())
     }
 
-    /// Tries all lost blocks of a day together, and then the outputs of each compaction, which share their times of receipt.
+    /// Returns those of a day's lost blocks that the restored inputs replace. It first tries all of them
+    /// together, and then the outputs of each single compaction, which have the same receive times.
     async fn replaced_among(&self, day: Vec<Arc<BlockMeta>>) -> Result<Vec<Arc<BlockMeta>>> {
         let (mut compactions, mut replaced) = (BTreeMap::<_, Vec<_>>::new(), Vec::new());
         for meta in &day {
@@ -100,14 +102,16 @@ impl RestoredInputs<'_> {
         Ok(replaced)
     }
 
+    /// Whether compacting some of the restored blocks gives exactly the times, rows and bytes of `outputs`.
     async fn add_up_to(&self, outputs: &[Arc<BlockMeta>]) -> Result<bool> {
         let Some(first) = outputs.first() else { return Ok(false) };
         let extent = outputs.iter().fold(Extent::of(first), |all, meta| all.union(Extent::of(meta)));
         let size = outputs.iter().fold((0, 0), |all, meta| add_size(all, meta));
         let mut inputs = self.blocks.clone();
         inputs.retain(|meta| meta.tenant == first.tenant && extent.union(Extent::of(meta)) == extent);
-        // A block that was listed beside the outputs is no input, unless an earlier restore has listed all inputs again. Even then,
-        // blocks with the same times of receipt as the outputs may be their siblings.
+        // A block that the catalogue listed together with the outputs is not one of their inputs, unless an
+        // earlier restore has listed all inputs again. Even then, blocks with the same receive times as the
+        // outputs may be other outputs of the same compaction.
         let was_replaced = |meta: &BlockMeta| !self.before.has(&meta.tenant, &meta.name);
         if inputs.iter().any(|meta| was_replaced(meta)) {
             inputs.retain(|meta| was_replaced(meta));

@@ -29,7 +29,8 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::sync::Arc;
 
-/// Maximum number of comparisons in a row that the storage may outdate before a commit succeeds.
+/// Maximum number of attempts in a row to commit a group. An attempt fails if the storage has changed since
+/// the comparison.
 const ATTEMPTS_MAX: usize = 10;
 
 /// A restore of the blocks of one signal. It removes nothing from the storage, and adds no row that would count twice.
@@ -75,7 +76,8 @@ impl RestoreOutcome {
     }
 }
 
-/// The form in which the storage has one tenant and time.
+/// The result of comparing one tenant's rows with the storage, which may have them in another form: as
+/// aggregated series (`Sums`), as a weighted sample of spans (`Weights`), or with erased values (`Versions`).
 enum Comparison {
     Sums(Arc<SumOverlap>),
     Weights(Arc<StoredWeights>),
@@ -104,6 +106,7 @@ impl PutBlocks {
     }
 }
 
+/// The state of a restore in progress.
 struct Run<'a> {
     restore: BlockRestore<'a>,
     target: Catalogue,
@@ -147,7 +150,8 @@ fn first_day(meta: &BlockMeta) -> i64 {
     meta.min_ns.div_euclid(DAY_NS)
 }
 
-/// The whole days with rows from `min_ns` to `max_ns`, and the days beside which such a row may cut a series.
+/// Returns the whole days from `min_ns` to `max_ns`. A neighbouring day is included if a time is so close to
+/// midnight that it may be one of the rows that cut a series there.
 fn whole_days(min_ns: i64, max_ns: i64) -> TimeRange {
     let margin_ns = START_NS - END_NS;
     let days = || Day::between(min_ns.saturating_sub(margin_ns), max_ns.saturating_add(margin_ns));
@@ -197,6 +201,7 @@ impl<'a> Run<'a> {
         Ok(run)
     }
 
+    /// Returns the blocks of the backup that were restored completely: undamaged, and with no rows left out.
     fn restored_inputs<'b>(&'b self, before: &'b State) -> RestoredInputs<'b> {
         let BlockRestore { from, to, signal, blocks, .. } = self.restore;
         let is_whole = |meta: &&BlockMeta| {
@@ -212,6 +217,8 @@ impl<'a> Run<'a> {
         state.has(&meta.tenant, &meta.name) && !self.lost_in_target.contains(&meta.name)
     }
 
+    /// Restores the blocks of one day, group by group. If a commit finds the plan outdated, it plans again
+    /// and repeats that group.
     async fn restore_day(
         &mut self,
         mut blocks: &[Arc<BlockMeta>],
@@ -244,11 +251,13 @@ impl<'a> Run<'a> {
         Ok(())
     }
 
+    /// Whether rows of this signal may be stored as sums or as a weighted sample.
     fn may_have_conflicts(&self) -> bool {
         self.restore.signal.has_floats() || self.restore.sampling.is_some()
     }
 
-    /// Compares the storage with the backup in the time of `blocks`. It reads nothing of a time without other blocks in the storage.
+    /// Compares the storage with the backup in the time range of `blocks`. Nothing is read if the storage has
+    /// no other blocks in that range.
     async fn plan(&self, blocks: &[Arc<BlockMeta>]) -> Result<Plan> {
         self.target.refresh().await?;
         let (state, mut plan) = (self.target.state(), Plan::default());
@@ -259,7 +268,8 @@ impl<'a> Run<'a> {
         }
         for (tenant, (min_ns, max_ns)) in times_ns {
             if !self.may_have_conflicts() {
-                // Versions are no part of the basis, because a rewrite of a block keeps some version of each row.
+                // These blocks are not added to `basis`, because a rewrite of a block keeps some version of
+                // each row.
                 let stored = state.blocks(&tenant, TimeRange::new(min_ns, max_ns.saturating_add(1)));
                 let versions = self.read_versions(&tenant, stored).await?;
                 plan.by_tenant
@@ -402,7 +412,8 @@ impl<'a> Run<'a> {
         Ok((!left_out.0.is_empty()).then_some((content, rows, left_out)))
     }
 
-    /// Returns false if `plan` is outdated, or a block has got a tombstone meanwhile.
+    /// Commits `added`. Returns false if `plan` is outdated, or if a block has received a tombstone
+    /// meanwhile.
     async fn commit(&self, added: &[BlockMeta], plan: &Plan) -> Result<bool> {
         if self.restore.dry_run || added.is_empty() {
             return Ok(true);

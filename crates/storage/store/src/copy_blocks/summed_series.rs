@@ -1,5 +1,15 @@
 //! Handles data that is both in a backup and in the storage, when one of the two has aggregated the series.
-//! Each day of a sum ends with a record that lists its members.
+//!
+//! Label aggregation replaces series (the *members*) by their *sum*. Each day of a sum ends with a *record*
+//! that lists its members. Restoring one form beside the other would count the samples twice, so the form in
+//! the storage wins:
+//!
+//! - Rows of the backup are left out if their series is a member of a sum in the storage
+//!   (`DayOverlap::conflict`).
+//! - A sum of the backup is left out if the storage has one of its members (`NewSums::leave_out`).
+//!
+//! `SumOverlap::read` prepares both decisions for each day. A `Conflict` also says whether data is missing as
+//! a result.
 
 use super::content::BlockContent;
 use super::overlap::{Conflict, Overlap, StoredForm};
@@ -13,9 +23,11 @@ use model::{Deletion, Labels, LabelsRef, RowColumns, RunStats, TimeRange};
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::sync::Arc;
 
-/// Least distance by which the samples of a member may lie beside the times in the record: the lookback of a gauge.
+/// Minimum margin by which a member's samples may lie outside the times in the record. It is the lookback of
+/// a gauge.
 const MARGIN_MIN_NS: i64 = 5 * MINUTE_NS;
 
+/// A stretch that includes the whole day, and the marker just after its end.
 const WHOLE_DAY: Stretch = (0, 2 * DAY_NS);
 
 /// Some blocks of one tenant in a bucket.
@@ -32,16 +44,18 @@ struct DaySums {
 /// The conflicts of one day.
 #[derive(Default)]
 struct DayOverlap {
-    /// The members of the sums in the storage, and of those among them that a delete request concerns.
+    /// The members of the sums in the storage. `deleted` has the members of those sums that a delete request
+    /// affects.
     summed: Coverage,
     deleted: Coverage,
-    /// Distance by which the samples of a member may lie beside the times in a record.
+    /// Margin by which a member's samples may lie outside the times in a record.
     margin_ns: i64,
     unrecorded: Vec<Labels>,
-    /// The sums of the backup that are left out, by fingerprint, with whether data is missing without them.
+    /// The sums of the backup that are left out, by fingerprint. The value says whether data is missing
+    /// without the sum.
     left_out: HashMap<u64, bool>,
-    /// Their members. These series continue in the storage, so the rows that cut them at midnight are left
-    /// out, too.
+    /// The members of the sums that are left out. These series continue in the storage, so the backup's rows
+    /// that cut them at midnight are left out too.
     uncut: HashSet<u64>,
 }
 
@@ -79,6 +93,8 @@ async fn read_sums((bucket, blocks): Side<'_>, range: TimeRange) -> Result<BTree
     Ok(sums)
 }
 
+/// Adds the sums in one block to `sums`. Every series that looks like a sum is added to `unrecorded`. Records
+/// are searched for only in series that have a run across midnight or up to it.
 fn add_sums(content: &BlockContent, range: TimeRange, sums: &mut BTreeMap<Day, DaySums>) -> Result<()> {
     let (block, mut with_midnight) = (&content.block, Vec::new());
     for ordinal in content.ordinals() {
@@ -106,7 +122,7 @@ fn add_sums(content: &BlockContent, range: TimeRange, sums: &mut BTreeMap<Day, D
     })
 }
 
-/// Sums of one day that only the backup has, and what the storage has of their members.
+/// Sums of one day that only the backup has, and the data that the storage has for their members.
 #[derive(Default)]
 struct NewSums {
     sums: DaySums,
@@ -161,6 +177,8 @@ impl NewSums {
                 continue;
             }
             let margin_ns = record.interval_ns + MARGIN_MIN_NS;
+            // No data is missing if the storage has each member near both ends of each of its stretches in
+            // the record.
             let is_stored = |(member, stretches): (u64, &[Stretch])| {
                 let has = |at_ns: i64| self.stored.overlaps(member, (at_ns - margin_ns, at_ns + margin_ns));
                 !self.deleted.contains(&member) && stretches.iter().all(|(from, to)| has(*from) && has(*to))
@@ -243,7 +261,8 @@ impl SumOverlap {
         Ok((!days.is_empty()).then_some(Self(days)))
     }
 
-    /// Whether a row of `series` at `ts_ns` cuts it beside a sum that is left out.
+    /// Whether the row of `series` at `ts_ns` is one of the rows that cut the series at midnight, next to a
+    /// day whose sum is left out.
     fn is_needless_cut(&self, series: u64, ts_ns: i64) -> bool {
         let number = ts_ns.div_euclid(DAY_NS);
         let day = match ts_ns.rem_euclid(DAY_NS) {

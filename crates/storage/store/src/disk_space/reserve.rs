@@ -15,13 +15,15 @@ use std::sync::atomic::Ordering::Relaxed;
 const MARGIN_SHARE: u64 = 64;
 const MARGIN_BYTES_MAX: u64 = 256 << 20;
 
-/// Time after a rejected push for which the disk counts as full while that push does not fit, although smaller ones may.
+/// After a push is rejected, the disk counts as full for this long unless that push would fit again, even if
+/// smaller pushes fit.
 const FULL_FOR_NS: i64 = MINUTE_NS;
 
 /// Time for which a shortage of space hastens retention. The objects of removed blocks are deleted within it.
 const SHORTAGE_NS: i64 = 3 * MINUTE_NS;
 
-/// Most bytes of blocks for each byte of the write-ahead log, with their filters and keys.
+/// Upper bound for the bytes of blocks, with their filters and keys, that one byte of the write-ahead log
+/// turns into.
 const BLOCK_BYTES_PER_WAL_BYTE: u64 = 2;
 
 /// The part of the reserve that does not depend on the heads.
@@ -78,10 +80,11 @@ impl Engine {
             && self.block_disk.space(self.clock.monotonic_ns()).is_some_and(fits)
     }
 
-    /// Checks that `batch` leaves the reserve free, as a record and then also as a part of a block.
+    /// Checks that the reserve stays free if `batch` is stored in a block, and also in the write-ahead log if
+    /// that is on the same disk.
     ///
     /// # Errors
-    /// [`base::ErrorKind::Unavailable`]. Any tenant reads its text, which therefore has no paths and no sizes.
+    /// [`base::ErrorKind::Unavailable`]. Any tenant may see the message, so it has no paths and no sizes.
     pub fn check_reserve(&self, batch: &Batch) -> Result<()> {
         let batch_bytes = batch.bytes().len() as u64;
         let needed_bytes = if self.block_disk.has_wal { 2 * batch_bytes } else { batch_bytes };

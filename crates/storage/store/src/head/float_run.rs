@@ -1,8 +1,10 @@
 //! Float samples of one series, in the order of arrival. They are compressed on arrival, which works well
 //! because samples usually come at regular intervals and have similar values.
 //!
-//! Each sample has a byte that says how its time and its value are stored, followed by these. A counter that is scraped at steady
-//! times takes two or three bytes for each sample instead of 25 in an [`OpenRun`](super::run::OpenRun).
+//! Each sample begins with a byte that says how its time and its value are encoded, and these follow. If the
+//! interval is the same as before and a counter has risen by 3, the sample is the byte `SAME_STEP |
+//! DIFFERENCE` and one byte for the 3. A counter that is scraped at steady times thus takes two or three
+//! bytes for each sample instead of 25 in an [`OpenRun`](super::run::OpenRun).
 //!
 //! A run consists of *segments* whose first sample depends on none before it, so that queries for the last minutes skip the others.
 //! A complete segment whose values have one scale is *packed*: its times and its values become [`packed_integers`], which take about
@@ -74,7 +76,7 @@ pub struct FloatRun {
     segments: Segments,
 }
 
-/// The sample before the next one.
+/// The previous sample, relative to which the next one is encoded.
 #[derive(Clone, Copy, Debug, Default)]
 struct PreviousRow {
     ts_ns: i64,
@@ -169,6 +171,8 @@ impl OpenFloats {
     #[inline(never)]
     fn pack_segment(&mut self) -> Option<()> {
         self.move_tail();
+        // The first segment has no entry in `starts`, so segment `n` (counted from 0) begins at `starts[n -
+        // 1]`.
         let before = (self.stats.rows as usize / SEGMENT_ROWS as usize).checked_sub(2);
         let start = before.and_then(|at| self.segments.starts.get(at)).map_or(0, |start| usize::from(*start));
         // A series keeps the finest scale that it has needed, so the last sample's scale suits the other
@@ -199,6 +203,8 @@ impl OpenFloats {
         Some(())
     }
 
+    /// Appends the first sample of a segment. It is encoded relative to zero, so that decoding can begin
+    /// here.
     fn begin_segment(&mut self, ts_ns: i64, value: f64) {
         let segment = self.stats.rows as usize / SEGMENT_ROWS as usize;
         if let Some(start) = segment.checked_sub(1).and_then(|at| self.segments.starts.get_mut(at)) {
@@ -224,6 +230,8 @@ impl OpenFloats {
         [self.bytes.as_slice(), self.tail.bytes()].concat()
     }
 
+    /// Encodes a sample. Its first byte is reserved at the start, and filled in once both encodings are
+    /// known.
     fn put(&mut self, ts_ns: i64, value: f64) {
         const { assert!(ROWS_MAX as usize * SAMPLE_BYTES_MAX <= u16::MAX as usize) };
         if self.tail.room() < SAMPLE_BYTES_MAX {
@@ -350,6 +358,8 @@ impl FloatRun {
     }
 }
 
+/// Decodes those of the first `rows` samples that are in `range`. If the times ascend, segments outside the
+/// range are skipped.
 fn decode(bytes: &[u8], segments: Segments, rows: u32, range: TimeRange) -> ReducedRows {
     let is_all = range == TimeRange::ALL;
     let (mut start, mut needed) = (0, 0..rows);

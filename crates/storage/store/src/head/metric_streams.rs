@@ -93,6 +93,8 @@ impl StreamsByMetric {
             metric.list_values(&matcher.name, &labels, &mut self.held_bytes);
         }
         let metric = &*metric;
+        // Return the shortest list that any one matcher gives. Patterns cost more, so they are tried only if
+        // the lists by value are still long.
         let (values, patterns): (Vec<&Matcher>, Vec<_>) =
             others.into_iter().partition(|matcher| is_value(matcher));
         let lists = values.into_iter().filter_map(|matcher| metric.with_value(matcher));
@@ -138,7 +140,8 @@ impl StreamsByMetric {
 }
 
 impl MetricStreams {
-    /// Adds new streams to the lists by the values of `label`.
+    /// Brings the lists by the values of `label` up to date. Does nothing for a new label if
+    /// `VALUE_LISTS_MAX` labels have lists already.
     fn list_values<'s>(
         &mut self,
         label: &str,

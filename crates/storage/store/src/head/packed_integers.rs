@@ -4,6 +4,9 @@
 //! minus the smallest rise, without the trailing zero bits that all share, in as many bits as the largest one
 //! needs. So constants and straight lines take no bits, and byte sizes that are multiples of a page take no
 //! more bits than page counts.
+//!
+//! For example, `[4096, 8192, 16384, 20480]` has the rises `[4096, 8192, 4096]`. It is stored as the first
+//! integer 4096, the smallest rise 4096, the shift 12, the width 1, and the bits `0, 1, 0`.
 
 use model::varint::{self, unzigzag, zigzag};
 
@@ -17,6 +20,7 @@ pub fn put<const COUNT: usize>(integers: &[i64; COUNT], out: &mut Vec<u8>) {
     let rises = || integers.iter().zip(&integers[1..]).map(|(before, next)| next - before);
     let least = rises().min().unwrap_or(0);
     let used_bits = rises().fold(0, |bits, rise| bits | (rise - least) as u64);
+    // If all rises are equal, `used_bits` has 64 trailing zeros. The remainder turns that into a shift of 0.
     let shift = used_bits.trailing_zeros() % u64::BITS;
     let width = u64::BITS - (used_bits >> shift).leading_zeros();
     varint::put(out, zigzag(integers[0]));
@@ -33,6 +37,7 @@ pub fn put<const COUNT: usize>(integers: &[i64; COUNT], out: &mut Vec<u8>) {
         if filled >= u64::BITS {
             out.extend_from_slice(&word.to_le_bytes());
             filled -= u64::BITS;
+            // Begin the next word with the bits of `number` that did not fit.
             word = number >> (width - filled);
         }
     }

@@ -30,6 +30,8 @@ impl PackedRows {
         for step in steps.clone() {
             (least_step, largest_step) = (least_step.min(step), largest_step.max(step));
         }
+        // A single row has no steps, so `largest_step` is still below `least_step`. The `max` makes the width
+        // 0 then.
         let widths = (
             byte_width(largest_step.max(least_step).wrapping_sub(least_step) as u64),
             byte_width(lengths.clone().max().unwrap_or(0)),
@@ -51,6 +53,7 @@ impl PackedRows {
     pub fn prefix(&self, rows: usize) -> (Vec<i64>, Vec<u32>) {
         let rows = rows.min(self.len());
         let lengths = self.bytes.get(self.len() * usize::from(self.widths.0)..).unwrap_or(&[]);
+        // The first row has the stored difference 0, so start one `least_step` early to arrive at `first_ns`.
         let mut last_ns = self.first_ns.wrapping_sub(self.least_step);
         let time = |step: u64| {
             last_ns = last_ns.wrapping_add(self.least_step).wrapping_add(step as i64);
@@ -77,7 +80,8 @@ fn byte_width(largest: u64) -> u8 {
     (u64::BITS - largest.leading_zeros()).div_ceil(8) as u8
 }
 
-/// Writes numbers of `byte_width` bytes to the start of `out`.
+/// Writes numbers of `byte_width` bytes to the start of `out`. Each is written as a whole word, whose excess
+/// bytes the next number overwrites.
 fn write_numbers(out: &mut [u8], byte_width: u8, numbers: impl Iterator<Item = u64>) {
     let mut at = 0;
     for read_number in numbers {

@@ -141,6 +141,8 @@ impl OpenRun {
         let (mut duplicates, mut stats, mut is_ascending) = (0, self.stats, self.is_ascending);
         rows.reset_set_numbers();
         while let Some(row) = rows.peek() {
+            // The text of accepted rows is copied in bulk, so it must be copied now for the comparison with
+            // the last row.
             if !self.is_empty() && row.ts_ns == self.last_ns() {
                 self.append_text(rows.take_accepted_text());
                 if self.repeats_last_row(&rows.row(&row)) {
@@ -274,8 +276,9 @@ impl Run {
         }
     }
 
-    /// The rows as spans in columns, oldest first, with the number of bytes that were taken for them now. `None` if one is not a
-    /// valid span.
+    /// Returns the rows as spans in columns, oldest first, or `None` if a row is not a valid span. The
+    /// columns are cached. The second value is the memory that this call has added, which is 0 if they were
+    /// cached already.
     pub fn span_columns(&self) -> (Option<Arc<SpanColumns>>, u64) {
         let mut new_bytes = 0;
         let columns = self.spans.get_or_init(|| {
@@ -291,7 +294,8 @@ impl Run {
         (columns.clone(), new_bytes)
     }
 
-    /// Length of all texts in bytes, if no row contains the `required` bytes.
+    /// Returns the length of all texts in bytes if no row contains the `required` bytes, and `None` if a row
+    /// may contain them.
     pub fn text_bytes_without(&self, required: &RequiredBytes<'_>) -> Option<u64> {
         let RunContent::Rows(_, text, sets) = &self.content else { return None };
         let may_match = required.is_in(if required.in_metadata() { sets.bytes() } else { text });

@@ -141,8 +141,8 @@ impl Shard {
         inserted
     }
 
-    /// Whether the stream in `slot` is the stream in `batch`. The two hashes together identify the labels,
-    /// which would take longer to read.
+    /// Whether the stream in `slot` is the stream in `batch`. The tag and the label check are two hashes that
+    /// together identify the labels. Comparing the labels themselves would take longer.
     fn is_same(&self, slot: &TableSlot, batch: &BatchStream<'_>) -> bool {
         let entry = || self.entries.get(slot.index as usize);
         slot.tag == batch.fingerprint() as u32
@@ -158,6 +158,7 @@ impl Shard {
         let mut inserted = InsertStats::default();
         let Some(entry) = self.entries.get_mut(index) else { return inserted };
         let open_before_bytes = entry.open.held_bytes();
+        // Fast path for a stream that has a single float sample in this batch.
         if let Some((ts_ns, value)) = batch.only_float()
             && let Some(is_new) = entry.open.add_float(ts_ns, value)
         {
@@ -168,6 +169,7 @@ impl Shard {
         }
         let mut full_bytes = 0;
         let mut rows = BatchCursor::new(batch, sets);
+        // Fill the open run. While rows remain, close it and start the next one.
         loop {
             inserted.duplicates += entry.open.append(&mut rows);
             let stats = entry.open.stats();
@@ -292,6 +294,8 @@ impl Shard {
     pub fn read(&self, index: u32, view: &RunView) -> Option<Arc<Run>> {
         let entry = self.entries.get(index as usize)?;
         let rows = usize::try_from(view.stats.rows).ok()?;
+        // The run may have grown or been closed since the view was taken, so it is cut to the rows that the
+        // view saw.
         match entry.full.get(view.run as usize) {
             Some(run) if run.stats.rows == view.stats.rows => Some(run.clone()),
             Some(run) => Some(Arc::new(run.prefix(rows))),

@@ -1,5 +1,6 @@
-//! Lookups without the catalogue: a coverage names the parts of a large catalogue whose blocks are all in key indexes. A query reads
-//! such a part only if an index has found a block of its time.
+//! Lets a lookup skip most of a large catalogue. A *coverage* is an object that names the catalogue parts
+//! whose blocks are all in key indexes. A query reads such a part only if an index has found a matching block
+//! in the part's time range.
 
 use super::KeyIndex;
 use super::merge::Workspace;
@@ -28,6 +29,7 @@ impl CoveredParts {
     }
 }
 
+/// Whether every block of `day`, loaded or not, is in one of `indexes`.
 fn is_indexed(day: &Day, indexes: &[Arc<KeyIndex>]) -> bool {
     let mut names = day.blocks().map(|block| NameHash::of(&block.meta.name)).chain(day.unloaded_names());
     let later: Vec<_> = indexes.iter().filter(|index| index.times_ns.1 >= day.min_ns()).collect();
@@ -61,7 +63,8 @@ impl Engine {
                 read => return read.map(drop),
             }
         }
-        // The highest time counts, and the last writer's clock may have been ahead.
+        // Readers use the coverage with the highest time in its name. The last writer's clock may have been
+        // ahead, so the new time must be higher than the known one.
         let next_ns =
             known.and_then(|known| known.name.rsplit(['/', '_']).nth(1)?.parse::<i64>().ok()?.checked_add(1));
         let time_ns = self.clock.now_ns().max(next_ns.unwrap_or(0));
@@ -85,7 +88,8 @@ impl Engine {
     ) -> Result<Option<CoveredParts>> {
         let Some(listed) = self.key_indexes.of(tenant).coverage.lock().clone() else { return Ok(None) };
         let coverage = self.read_coverage(&listed).await?;
-        // An older state lists blocks that the writer of the coverage knew to be removed.
+        // A state that is older than the coverage may list blocks that were removed since, and that no index
+        // has.
         let is_behind = || self.catalogue.state().sequence < coverage.sequence;
         if is_behind() {
             self.catalogue.refresh_for_query().await?;

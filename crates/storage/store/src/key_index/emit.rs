@@ -23,7 +23,8 @@ use std::time::Duration;
 /// Keys that wait to be stored take at most this many bytes, and this fraction of the memory for compaction.
 const PENDING_BYTES_MAX: u64 = 64 << 20;
 const PENDING_SHARE: u64 = 4;
-/// Least compression ratio that is expected of a block. A larger block gets no more keys of the limited classes.
+/// The lowest compression ratio that is expected of a block. Key classes with a size limit get only as many
+/// keys as a block with this ratio would, even if the block turns out larger.
 const COMPRESSION_RATIO_MIN: u64 = 3;
 /// Interval between the merges for busy tenants, and the pause after keys could not be stored.
 const INTERVAL: Duration = Duration::from_secs(60);
@@ -82,8 +83,9 @@ impl Engine {
         self.pool.run(sum).await
     }
 
-    /// Collector for the keys of the rows of the next block, when `raw_bytes` are to be written and `written` are done. `None` if the
-    /// block will be so small that it is compacted with others.
+    /// Returns a collector for the keys of the next block. `raw_bytes` is the size of all rows to write, and
+    /// `written` are the blocks that are finished. `None` if the block will be so small that it is compacted
+    /// with others.
     pub fn key_collector(&self, raw_bytes: u64, written: &[BlockMeta]) -> Option<Box<BlockKeys>> {
         let left_bytes = raw_bytes.saturating_sub(written.iter().map(|meta| meta.raw_bytes).sum());
         let size_bytes_max = left_bytes.min(self.config.tuning.block_bytes.0) / COMPRESSION_RATIO_MIN;

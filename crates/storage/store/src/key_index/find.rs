@@ -1,4 +1,10 @@
 //! Chooses the blocks that a query has to open.
+//!
+//! `find_blocks` turns the query into conditions on keys. A block must meet every condition, and meets one if
+//! it has all keys of at least one of its alternatives. `Lookup::search_all` evaluates that in each index, as
+//! intersections and unions of block numbers. `Lookup::choose` returns the blocks that were found, together
+//! with the blocks that are in no index. If a lookup fails or takes too long, all blocks in the time range
+//! are returned.
 
 use super::{BLOCKS_MIN, KeyIndex, TIMEOUT, part_name};
 use crate::block::BlockMeta;
@@ -15,11 +21,12 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 
-/// A key that fills more segments is in thousands of blocks, and rules out none.
+/// A key whose entries fill more segments than this is in thousands of blocks, and is treated as if all
+/// blocks had it.
 const SEGMENTS_MAX: usize = 4;
 /// Maximum number of keys that are looked up for one condition.
 const KEYS_MAX: usize = 4096;
-/// Lookups that cost as much as searching a block.
+/// Number of key lookups that cost as much as searching one block.
 const KEYS_PER_BLOCK: usize = 16;
 /// Replaces [`KEYS_PER_BLOCK`] for blocks whose tails contain the keys of their rows.
 const KEYS_PER_SUMMARIZED_BLOCK: usize = 4;
@@ -32,7 +39,7 @@ const PARALLEL_KEYS: usize = 64;
 const PARALLEL_INDEXES: usize = 64;
 /// With this many full blocks in no index, the indexes are listed more often.
 const BEHIND_BLOCKS: usize = 64;
-/// Most blocks of a tenant that are gone over without another thread.
+/// Maximum number of blocks of a tenant that are processed on the current thread.
 const SHORT_JOB_BLOCKS: usize = 4096;
 
 /// Ascending numbers of blocks in an index; `None` for all.
@@ -89,6 +96,8 @@ pub async fn find_blocks(
     let Some(blocks) = state.blocks_of(tenant) else { return Ok(Vec::new()) };
     let has_summaries = page::is_read_by_key(engine.signal);
     let keys_per_block = if has_summaries { KEYS_PER_SUMMARIZED_BLOCK } else { KEYS_PER_BLOCK };
+    // Count the blocks only as far as needed. A condition is dropped if looking up its keys costs more than
+    // searching these blocks.
     let count = blocks.overlapping(range).take(KEYS_MAX / keys_per_block).count();
     if count >= BLOCKS_MIN {
         let lookup = lookup_with(count * keys_per_block);
@@ -254,6 +263,8 @@ impl Lookup<'_> {
             found.sort_unstable();
             found = (0..blocks as u32).filter(|number| found.binary_search(number).is_err()).collect();
         }
+        // If the index lacks a block's keys of a class that `key` may belong to, that block cannot be ruled
+        // out.
         let lacking = index.incomplete.iter().enumerate().filter(|(class, _)| key.classes >> class & 1 == 1);
         Ok((key, union(lacking.map(|(_, numbers)| Some(numbers.clone())).chain([Some(found)]))))
     }

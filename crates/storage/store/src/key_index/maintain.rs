@@ -20,7 +20,8 @@ use std::sync::atomic::Ordering::Relaxed;
 
 /// Minimum number of blocks that the background work reads for an index.
 const NEW_BLOCKS_MIN: usize = 4;
-/// Time after its last row until a full block in no index is read. Its writer may flush it after half an hour, and then holds its keys.
+/// Time after its last row was received before a full block that is in no index is read. Its writer may flush
+/// it only after half an hour, and then holds its keys for up to `HOLD_NS`.
 const WRITER_NS: i64 = HOLD_NS + 45 * MINUTE_NS;
 /// Time for which unused parts stay: other processes have an older list of indexes for up to twice [`REFRESH_NS`].
 const UNUSED_NS: i64 = 3 * REFRESH_NS;
@@ -35,7 +36,7 @@ const INVENTORY_NS: i64 = 6 * HOUR_NS;
 
 /// Objects of a tenant.
 struct Listing {
-    /// All of them by name, or none if they were not listed in this round.
+    /// All objects, sorted by name. Empty if they were not listed in this round.
     objects: Arc<[Object]>,
     /// Whether its manifests are still the current ones.
     has_current_manifests: bool,
@@ -62,14 +63,16 @@ impl Engine {
                 backlog.set(0.0);
                 return Ok(());
             }
-            // Further compactors must not multiply the listings of an idle cluster.
+            // A process that owns no tenant's indexes lists them only once a day, so that more compactors do
+            // not multiply the listings of an idle cluster.
             let is_owner = tenants.is_empty() || tenants.keys().any(|tenant| self.owns_indexes(tenant, mode));
             let quiet_ns = if is_owner { QUIET_NS } else { DAY_NS };
             let is_current = |(entry, at_ns): (u64, i64)| {
                 entry == state.sequence && (0..quiet_ns).contains(&(now_ns - at_ns))
             };
             let is_quiet = mode == CompactionMode::Background && maintenance.finished.is_some_and(is_current);
-            // Another process may store an index for a tenant that is large only between two rounds.
+            // Even without large tenants, the listing is repeated daily: another process may have stored an
+            // index for a tenant that was large only between two rounds.
             let is_recent =
                 |last: &Inventory| state.sequence == 0 || now_ns.abs_diff(last.listed_ns) < DAY_NS as u64;
             let was_empty =
@@ -141,6 +144,9 @@ impl Engine {
         Ok(true)
     }
 
+    /// Maintains the indexes of one tenant. A process that does not own them only indexes the blocks of its
+    /// own days. The owner deletes damaged and unused objects, merges small indexes, indexes the remaining
+    /// blocks, merges large indexes, and finally writes the coverage.
     fn maintain_tenant<'a>(
         &'a self,
         tenant: &'a Tenant,
@@ -217,8 +223,9 @@ impl Engine {
         Ok(())
     }
 
-    /// Reads the manifests of `set`, deletes the indexes that are known to be damaged, and returns the others. Afterwards the catalogue
-    /// has all their blocks that were not removed. `None` if a newer program has written one.
+    /// Reads the manifests of `set`, deletes the indexes that are known to be damaged, and returns the
+    /// others. Afterwards, a block that an index has and the catalogue lacks is known to be removed. `None`
+    /// if a newer release has written one of the indexes.
     pub(super) async fn intact_indexes(
         &self,
         tenant: &Tenant,
@@ -273,7 +280,7 @@ impl Engine {
         tracing::warn!(name, "a key index is damaged; its blocks are indexed again");
         self.bucket.delete(name).await?;
         self.key_indexes.of(tenant).replace(&[name], None, self.clock.now_ns());
-        // New parts may have the same names.
+        // The parts are deleted too, because the parts of the rebuilt index may get the same names.
         let parts = index.map_or(&[][..], |index| &index.manifest.parts);
         let names: Vec<_> = parts.iter().map(|part| part_name(self.signal, tenant, part)).collect();
         self.delete_objects(&names.iter().map(String::as_str).collect::<Vec<_>>()).await?;
@@ -344,7 +351,8 @@ impl Engine {
     }
 }
 
-/// The blocks that are indexed only without their periods. Their old entries serve all other lookups until a merge replaces them.
+/// Returns the blocks whose index entries all lack the keys for the periods in which their rows run (see
+/// `lacks_periods`). The old entries serve all other lookups until a merge replaces them.
 fn outdated_blocks(blocks: &TenantBlocks, indexes: &[Arc<KeyIndex>]) -> Vec<Arc<BlockMeta>> {
     let is_outdated = |block: &&ListedBlock| {
         indexes
@@ -367,8 +375,8 @@ fn position(objects: &[Object], name: &str) -> Option<usize> {
     objects.binary_search_by(|object| object.name.as_str().cmp(name)).ok()
 }
 
-/// Brings `unused` up to date with `indexes` and `objects`. Returns the name and size of each part that `objects` lacks although it has
-/// the manifest.
+/// Updates `unused` with the `objects` that none of `indexes` needs. Returns the index, name and expected
+/// size of each part that is missing from `objects` or has the wrong size, although its manifest is there.
 fn compare_objects(
     (signal, tenant): (Signal, &Tenant),
     indexes: &[Arc<KeyIndex>],

@@ -1,4 +1,4 @@
-//! Replaces key indexes: several by one, and one with removed blocks by one without.
+//! Replaces key indexes: merges several into one, and rewrites an index to drop the blocks that were removed.
 //!
 //! Merging large indexes can take an hour. Small ones are merged apart from them, so that they need not wait.
 
@@ -20,12 +20,13 @@ use std::sync::atomic::Ordering::Relaxed;
 pub const SMALL: Range<u64> = 0..4 << 30;
 /// Sizes in bytes of all other indexes.
 pub const LARGE: Range<u64> = SMALL.end..u64::MAX;
-/// The memory for compaction is divided by this number to get the most that the input parts of a merge may take.
+/// The input parts of a merge may take at most the compaction memory divided by this number.
 const INPUTS_SHARE: u64 = 3;
 /// An index with removed blocks is written again at this age, so that no hashes of deleted rows stay.
 const REWRITE_NS: i64 = 5 * DAY_NS;
-/// Times, relative to the end of the retention of its newest row, at which an index is about to be deleted and is not written again.
-/// With [`REWRITE_NS`], hashes of deleted rows stay for a week at most.
+/// An index is not rewritten from 42 hours before its newest row expires until 6 hours after, because it is
+/// about to be deleted. Together with [`REWRITE_NS`], this means that hashes of deleted rows stay for a week
+/// at most.
 const EXPIRING_NS: Range<i64> = -42 * HOUR_NS..6 * HOUR_NS;
 
 /// Indexes of a tenant that one task works on.
@@ -58,7 +59,8 @@ fn next_inputs(candidates: &[Arc<KeyIndex>], policy: MergePolicy, now_ns: i64) -
     inputs
 }
 
-/// Whether an index, of whose blocks `live_blocks` still exist, is worth writing again without the others.
+/// Whether `index` is worth rewriting without its removed blocks. `live_blocks` is the number of its blocks
+/// that still exist.
 fn needs_rewrite(index: &KeyIndex, live_blocks: usize, retention_ns: i64, now_ns: i64) -> bool {
     let (_, newest_row_ns) = index.times_ns;
     let expired_for_ns = now_ns.saturating_sub(newest_row_ns.saturating_add(retention_ns));

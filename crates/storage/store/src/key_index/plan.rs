@@ -1,7 +1,12 @@
-//! Chooses the key indexes that become one.
+//! Chooses the key indexes to merge next.
 //!
-//! Few indexes make lookups cheap, and few merges make ingest cheap. So indexes are merged early as long as that is little work for
-//! each second, and only in large groups of a similar size when they come faster.
+//! Few indexes make lookups cheap, and few merges make ingest cheap. So indexes are merged early as long as
+//! that costs little work per second. When they arrive faster, they are merged only in large groups of a
+//! similar size.
+//!
+//! `plan_merge` sorts the indexes by size, and takes the first sequence of neighbours that `group_len`
+//! accepts. An early merge must wait until its largest index has *rested*, that is, reached an age in
+//! proportion to its size: one minute for 30 MiB.
 
 use super::build::PART_BYTES_MAX;
 use base::unit::SECOND_NS;
@@ -17,7 +22,7 @@ const INPUTS_MAX: usize = 64;
 const TIER_RATIO: u64 = 16;
 /// An index that has rested is merged with all smaller ones unless it is this many times larger than they are together.
 const SIZE_RATIO: u64 = 4;
-/// An index rests one second for this many of its bytes.
+/// An index has rested when its age is one second for each this many of its bytes.
 const REST_BYTES_PER_SECOND: u64 = 512 << 10;
 /// A forced merge takes indexes of any sizes up to this total.
 const FORCED_BYTES_MAX: u64 = 16 * PART_BYTES_MAX;

@@ -1,4 +1,9 @@
-//! Finds the groups of a day and the places of their series. It reads only the indexes of blocks.
+//! Finds the groups of a day, and where their series are stored. It reads only the indexes of blocks.
+//!
+//! A *group* is a sum (its `Target`) together with the series that it replaces. `plan` goes over the blocks
+//! twice. `find_series` assigns each series that a rule selects to a group. `find_places` notes which blocks
+//! have rows of these series, in the day and around it. `finish` then sorts the series, so that those of one
+//! group are adjacent.
 
 use super::{Job, SkippedSeries};
 use crate::block::{Block, sort_key};
@@ -58,6 +63,7 @@ struct Planner {
     paired_names: HashSet<String>,
 }
 
+/// One pass over the blocks. It receives each block with its position in `Job::blocks`.
 type Pass = fn(&mut Planner, usize, &Block) -> Result<()>;
 
 /// Plans `job`.
@@ -102,6 +108,8 @@ impl Planner {
         Ok(())
     }
 
+    /// Adds a new series to its group, or records why it is skipped. Ignores the series if no rule changes
+    /// it, or if it belongs to another shard.
     fn consider(&mut self, stream: Arc<Stream>) -> Result<()> {
         let (job, labels) = (self.job.clone(), &stream.labels);
         let Some(target) = job.conditions.rules.target(labels).transpose() else { return Ok(()) };
@@ -118,9 +126,12 @@ impl Planner {
                 self.known.insert(labels.clone(), None);
             }
         }
+        // If the series has started a new group, the entry of the sum takes memory as well.
         self.plan.lease.grow(series_bytes * (1 + self.plan.targets.len() - groups) as u64)
     }
 
+    /// Returns the number of the group for `target`, and creates it if it is new. The sum itself becomes a
+    /// series of its group.
     fn group_of(&mut self, target: Target) -> Result<usize, Skip> {
         if let Some(Some(at)) = self.known.get(&target.labels) {
             let group = self.plan.series[*at].group;

@@ -1,4 +1,9 @@
 //! Adds up the groups of a plan, and puts the blocks that replace their series.
+//!
+//! The series arrive sorted by group. `Writer::add` adds each one to the current sum, and
+//! `Writer::finish_group` moves a complete sum into a block. The *border rows*, which cut the replaced series
+//! at the two midnights, go into separate blocks. Finally, `write` copies each affected input block without
+//! the replaced rows.
 
 use super::plan::{Plan, PlannedSeries};
 use super::read::{SeriesRows, read};
@@ -54,7 +59,8 @@ struct Writer {
     /// Blocks that have to be put.
     finished: Vec<(BlockMeta, Bytes)>,
     borders: [Vec<(Arc<Stream>, RowColumns)>; 2],
-    /// Series that lose the day, and the positions of their blocks.
+    /// The series whose rows in this day are removed. `inputs` has the positions in `Job::blocks` of the
+    /// blocks with these rows.
     removed: HashSet<Labels>,
     inputs: BTreeSet<usize>,
     replaced: usize,
@@ -165,6 +171,7 @@ impl Writer {
             (Ok(_), None) => Err(Skip::TooLarge),
             (Err(reason), _) => Err(*reason),
         };
+        // A gap excludes only this series from the sum. Any other reason skips the whole group.
         if matches!(added, Err(Skip::Gap)) {
             self.plan.skipped.add(Skip::Gap, 1, &series.stream.labels);
             return Ok(());
@@ -179,6 +186,8 @@ impl Writer {
 
     fn finish_group(&mut self, group: Group) -> Result<()> {
         let target = self.plan.targets[group.number].clone();
+        // The sum may be stored already, and is then one of the members. It does not count as a replaced
+        // series.
         let count = group.members.iter().filter(|(series, _)| series.stream.labels != target.labels).count();
         let interrupted = group.sum.as_ref().map_or(0, |sum| sum.interrupted_counters);
         let rows = match group.sum.and_then(Sum::finish) {

@@ -15,7 +15,8 @@ use parking_lot::Mutex;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// Number of blocks whose keys are stored at once. An index takes three puts or more.
+/// Number of waiting blocks at which their keys are stored together. Storing an index takes three puts or
+/// more.
 const BATCH_BLOCKS: usize = 8;
 /// How long keys wait at most for the keys from further blocks.
 pub const HOLD_NS: i64 = 30 * MINUTE_NS;
@@ -33,7 +34,8 @@ pub struct BlockIndex {
 }
 
 impl BlockIndex {
-    /// Index of `block`, of whose rows `keys` has the keys.
+    /// Builds the index of `block`. `keys` has the keys of its rows, and the keys of its labels are added
+    /// here.
     ///
     /// # Errors
     /// [`base::ErrorKind::Bug`] if rows are missing in `keys`.
@@ -49,7 +51,8 @@ impl BlockIndex {
         Self::of_keys(meta, keys.finish(meta.size_bytes), summary)
     }
 
-    /// Index which says that nothing is known about a block.
+    /// Builds an index that marks all key classes of a block as missing, so that no lookup rules the block
+    /// out.
     ///
     /// # Errors
     /// [`base::ErrorKind::Bug`].
@@ -134,9 +137,10 @@ impl PendingIndexes {
         });
     }
 
-    /// The indexes that are to be stored now, oldest rows first, for the tenants that are `wanted`. If the
-    /// pending keys take more than `bytes_max` in total, the largest tenant's indexes are included. If
-    /// `bytes_max` is 0, all indexes are.
+    /// Returns the indexes of committed blocks that are due, oldest rows first, for each tenant that is
+    /// `wanted`. A tenant's indexes are due if there are `BATCH_BLOCKS` of them, or if one has waited for
+    /// `HOLD_NS`. If the pending keys take more than `bytes_max` in total, the largest tenant's indexes are
+    /// due too. If `bytes_max` is 0, all indexes are.
     pub fn due(
         &self,
         wanted: impl Fn(&Tenant) -> bool,

@@ -4,8 +4,9 @@
 //! a failed read, or a listing without the object ─▶ suspect ─▶ look at the object ─▶ read the catalogue ─▶ lost
 //! ```
 //!
-//! The catalogue is read last. A block leaves it before its object is deleted, unless it has expired, so no deletion passes for a loss.
-//! Lost blocks are checked again in the same way, until their objects return or they leave the catalogue.
+//! The catalogue is read last. A block leaves the catalogue before its object is deleted, unless it has
+//! expired, so a deletion is never mistaken for a loss. Lost blocks are checked again in the same way, until
+//! their objects return or they leave the catalogue.
 
 use super::REQUESTS_IN_FLIGHT;
 use crate::block::{BlockMeta, object_name};
@@ -43,6 +44,8 @@ impl Engine {
                 }
                 findings.lock().searched_after = Some(repairs);
             }
+            // Recheck one batch of the lost blocks, and further batches only as long as some turn out not to
+            // be lost any more.
             loop {
                 let lost = findings.lock().next_lost();
                 self.catalogue.remove_needless_placeholders(&lost).await?;
@@ -64,7 +67,7 @@ impl Engine {
             if !self.has_unchecked_blocks() && findings.lock().lost.is_empty() {
                 return Ok(());
             }
-            // Also if the caller does not wait for the end.
+            // The result is reported even if the caller drops the future.
             let _report = OnDrop(|| self.forget_unlisted_blocks());
             self.bucket.unless_away(Box::pin(checking)).await
         })
@@ -79,9 +82,10 @@ impl Engine {
         self.bucket.set_lost_blocks(self.signal.name(), findings.summary());
     }
 
-    /// The number of repairs of catalogues, if the bucket has to be searched for lost blocks. A process that holds all blocks
-    /// searches once, which finds again what it knew before a restart, and any process after a repair.
-    /// The search for orphans finds later losses.
+    /// If the bucket has to be searched for lost blocks, returns the current number of catalogue repairs.
+    ///
+    /// A process that holds all blocks searches once, to rediscover the losses that it knew before a restart.
+    /// Every process searches after a repair. The search for orphans finds later losses.
     fn due_search(&self) -> Option<u64> {
         let repairs = self.bucket.repairs().into_iter().find(|repairs| repairs.kind == RepairKind::Catalogue);
         let repairs = repairs.map_or(0, |repairs| repairs.count);
@@ -121,7 +125,8 @@ impl Engine {
         Ok(has_returned)
     }
 
-    /// Compares the object that was written at `written_ns` with the hash in its name. A read may have failed in a cache alone.
+    /// Compares the object that was written at `written_ns` with the hash in its name. This is needed because
+    /// a read may have failed only due to a damaged cache.
     async fn find_damage(&self, meta: &Arc<BlockMeta>, written_ns: i64) -> Result<Option<Fault>> {
         let damaged = Fault::Damaged { written_ns };
         if self.lost_blocks.findings.lock().lost.get(&meta.name).is_some_and(|known| known.1 == damaged) {

@@ -1,7 +1,8 @@
 //! Selection of the rows that come first in the read direction, in bounded memory.
 //!
-//! Runs are read nearest first. When much more was read than is wanted, the rows are cut off behind the wanted number, and
-//! runs that begin behind the cut are not read at all.
+//! Runs are read nearest first. When twice as much was read as is wanted, `Nearest::cut` drops the rows
+//! beyond the limit, and runs that begin after the cut are not read at all. The position of the cut is
+//! returned, so that the next request can continue there.
 
 mod estimate;
 
@@ -26,7 +27,9 @@ const RUNS_PER_THREAD: usize = 8;
 /// Replaces [`RUNS_PER_THREAD`] when all samples are read, because samples come in many small runs.
 const RUNS_PER_THREAD_ALL: usize = 256;
 
-/// Place of a row in the read order: ascending by time in the read direction, then by fingerprint.
+/// Sort key of a row in the read order: its time, then the fingerprint of its stream. Smaller places are read
+/// first. The time is `!order.key(ts_ns)`, which is `ts_ns` when reading forward and `!ts_ns` when reading
+/// backward. `order.key(!time)` gives the timestamp back.
 type Place = (i64, u64);
 
 /// Origin of a run: number of the head, and of the run in it. Rows with equal times are returned in this order.
@@ -71,7 +74,7 @@ struct Source {
     request: ScanRequest,
     /// Whether all samples of the streams are needed, so that the statistics of runs give the size of a part.
     reads_all: bool,
-    /// Time of the first place that is not read, by that estimate.
+    /// The time of the first `Place` that is not read, as estimated from these statistics.
     end: Option<i64>,
     hashes_bodies: bool,
     stats: Arc<ScanStats>,
@@ -140,7 +143,7 @@ impl Source {
         let reads_all = query.signal.has_floats() && query.predicates.is_empty() && query.row_limit.is_none();
         let end = order.keys_in(range).filter(|_| reads_all).and_then(|keys| {
             let extents: Vec<_> = candidates.iter().map(|candidate| candidate.extent(order)).collect();
-            // A part that turns out a little larger needs no cut.
+            // Aim at 7/8 of the limit, so that a part that turns out a little larger needs no cut.
             end_of_part(&extents, !keys.near, !keys.far, query.bytes_enough.min(BYTES_MAX) / 8 * 7 + 1)
         });
         match (query.direction, end.map(|time| order.key(!time))) {
@@ -249,7 +252,7 @@ impl Nearest {
         Some(FoundRun { rows, ..run })
     }
 
-    /// Drops the rows behind the wanted number. All rows with the time of the last wanted one stay, if they fit.
+    /// Drops the rows beyond the limit. All rows with the time of the last wanted row stay, if they fit.
     fn cut(&mut self) -> Result<()> {
         if self.rows <= self.rows_enough && self.bytes <= self.bytes_enough {
             return Ok(());
@@ -273,8 +276,10 @@ impl Nearest {
         Ok(())
     }
 
-    /// First place that is not wanted, of sorted `places` with the bytes of their rows. `None` if all are.
+    /// Returns the first place that is not wanted, or `None` if all are. `places` is sorted, and has the
+    /// bytes of each row.
     fn end_of(&self, places: &[(Place, u64)]) -> Result<Option<Place>> {
+        // `last_time` is set when the limit is reached. Further rows with that time are still included.
         let (mut bytes, mut last_time) = (0, None);
         for (rows, (place, row_bytes)) in places.iter().enumerate() {
             if last_time.is_some_and(|last_time| last_time != place.0) {
@@ -291,8 +296,9 @@ impl Nearest {
         Ok(None)
     }
 
-    /// First place that is not wanted if the rows up to `overflow` are too many for an answer, although the last of them have
-    /// the same time: the start of this time, or of a stream within it.
+    /// Returns where to cut if the row at `overflow` exceeds `BYTES_MAX`. The cut is before all rows with
+    /// that time if there are earlier rows, and otherwise before that row's stream. Fails if this would leave
+    /// no rows.
     fn end_within_time(&self, places: &[(Place, u64)], overflow: Place) -> Result<Place> {
         let first = places.first().map(|(place, _)| *place);
         if first.is_some_and(|first| first.0 != overflow.0) {

@@ -1,6 +1,10 @@
-//! Rows that retention would delete now, without deleting them. The preview makes the decisions of a pass with the same functions,
-//! and applies the same deletions to the rows of the blocks that the pass would rewrite. A size limit takes several passes, for which
-//! the sizes of the rewritten blocks are estimated.
+//! Reports the rows that retention would delete now, without deleting them. The preview decides with the same
+//! functions as a real retention pass, and applies the same deletions to the rows of the blocks that the pass
+//! would rewrite. A size limit takes several passes, for which the sizes of the rewritten blocks are
+//! estimated.
+//!
+//! `run_passes` goes through the `Step`s of each pass. `BlockPreview::take` records what a step means for a
+//! block, and `BlockPreview::apply` then counts its removed and kept rows again from the stored block.
 
 use super::ExpiredBlocks;
 use super::pinned::expired_beside_pins;
@@ -139,7 +143,8 @@ fn removed_by_tenant(blocks: &HashMap<String, BlockPreview>, is_estimate: bool) 
     by_tenant.into_iter().map(of_tenant).collect()
 }
 
-/// A step of a pass. Each sees the sizes that the one before has left, so their order decides what a size limit removes.
+/// A step of a pass. Each step sees the sizes that the previous one has left, so their order decides what a
+/// size limit removes.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Step {
     /// Removes whole blocks without pins, which a server does while it still rewrites others.
@@ -152,7 +157,8 @@ enum Step {
     Cut,
 }
 
-/// Applies passes to `blocks`, by their names, until one removes nothing. Returns whether the size limit has met a rewritten block.
+/// Applies passes to `blocks`, which are keyed by name, until one removes nothing. Returns whether the result
+/// is an estimate, which is the case if there is a size limit and a block would be rewritten.
 async fn run_passes(
     bucket: &Bucket,
     blocks: &mut HashMap<String, BlockPreview>,
@@ -166,6 +172,8 @@ async fn run_passes(
             let remaining = blocks.values().filter_map(BlockPreview::remaining).collect();
             let ExpiredBlocks { whole, cut } =
                 super::expired_blocks(remaining, rules_by_tenant, size_max, now_ns);
+            // For each block that this step affects, the time from which rows are kept. `i64::MAX` keeps
+            // none.
             let limits: HashMap<&str, i64> = match step {
                 Step::Remove | Step::Trim => whole.iter().map(|meta| (&*meta.name, i64::MAX)).collect(),
                 Step::Rules => HashMap::new(),
@@ -283,6 +291,8 @@ impl BlockPreview {
             }
         }
         (self.removed, self.kept) = (Tally::NONE, Tally::NONE);
+        // Count whole streams from the statistics of their runs. Streams that the deletions may affect are
+        // read row by row below.
         for ordinal in 0..meta.streams {
             let tally = match kept.binary_search(&ordinal) {
                 Err(_) => &mut self.removed,
@@ -298,7 +308,8 @@ impl BlockPreview {
         self.add_rows(bucket, cursor, &deletions).await
     }
 
-    /// The deletions that cut the block, that trim it beside pins, and that apply the rules for single rows.
+    /// Returns the deletions that apply to single rows: the cut at `kept_from_ns`, the trimming around pins,
+    /// and the retention rules for rows. None of them removes pinned rows.
     fn row_deletions(&self) -> Vec<Arc<dyn Deletion>> {
         let (meta, rules, now_ns) = (&*self.meta, self.rules.as_ref(), self.now_ns);
         let cut = (self.kept_from_ns > i64::MIN).then(|| RowRetention::before(meta, self.kept_from_ns));

@@ -4,7 +4,9 @@
 //! cached verdict ─▶ labels and times of runs ─▶ templates and filters ─▶ read once ─▶ prefilter ─▶ the deletion itself
 //! ```
 //!
-//! Each step leaves fewer deletions for the next. The verdict is cached, so a page is searched again only for new deletions.
+//! Each step leaves fewer deletions for the next. A *prefilter* is a cheap condition that selects the rows
+//! which a deletion may remove, and a `Probe` is one prefilter applied to one block. The result for a page,
+//! its *verdict*, is cached, so a page is searched again only for new deletions.
 
 use super::page_choice::read_template_index;
 use crate::block::{Block, HiddenPage, HiddenPages, PagePlan, PageVerdict, PlannedRun, SearchRegions};
@@ -165,7 +167,8 @@ struct PageSearch {
     /// The verdict that the search extends. The deletions that it finds are added to its `matched`.
     earlier: PageVerdict,
     runs: Vec<PlannedRun>,
-    /// All hidden rows, as soon as the search has found one.
+    /// All hidden rows of the page, including those of `earlier`. `None` until this search finds a row to
+    /// hide.
     changed: Option<HiddenRows>,
     /// Probes for which rows have to be read.
     probes: Vec<Arc<Probe>>,
@@ -198,7 +201,8 @@ impl PageSearch {
         Ok(())
     }
 
-    /// The hidden rows, to add some of the deletion `id`.
+    /// Notes that the deletion `id` matches this page, and returns the hidden rows so that the caller can add
+    /// to them.
     fn rows_for(&mut self, block: &Block, id: DeletionId) -> Result<&mut HiddenRows> {
         let page = block.page(self.page).ok_or_else(|| Error::bug("a page of another block is searched"))?;
         if !self.earlier.matched.contains(&id) {
@@ -359,7 +363,8 @@ fn widest_request<'s>(block: &Block, searches: &'s [PageSearch]) -> Option<&'s S
     requests.min_by_key(|request| request.needs_only_word_filters())
 }
 
-/// Positions in `rows`, which are sorted by time, of some of them in the same order.
+/// Returns the positions in `rows` of the `wanted` rows. `rows` is sorted by time, and `wanted` is a
+/// subsequence of it.
 fn positions_of<'r>(
     wanted: impl Iterator<Item = RowRef<'r>>,
     rows: &'r RowColumns,

@@ -21,10 +21,12 @@ use tokio::sync::mpsc;
 
 /// Pieces that each querier counts at the same time.
 const PIECES_PER_QUERIER: usize = 2;
-/// Part of a piece from which on a single one is worth an entry in the cache.
+/// A range that needs no dividing is still worth a cache entry if it has at least `1 / CACHED_PART` of the
+/// bytes of a piece.
 const CACHED_PART: u64 = 8;
 
-/// Divides the time of `selection` at whole hours, oldest piece first. Without a piece, dividing is not worth it.
+/// Divides the time range of `selection` at whole hours, oldest piece first. The result is empty if dividing
+/// is not worth it.
 pub async fn divide(engine: &Engine, selection: &Selection) -> Vec<TimeRange> {
     if !windows::counts_only(selection) || engine.peers.get().is_none_or(|peers| peers.queriers() < 2) {
         return Vec::new();
@@ -46,8 +48,9 @@ pub async fn divide(engine: &Engine, selection: &Selection) -> Vec<TimeRange> {
     if pieces.len() > 1 || is_piece { pieces } else { Vec::new() }
 }
 
-/// Divides `range` so that a piece has about `piece_bytes`, or one hour. The borders do not depend on the ends of the range, so that
-/// the same pieces come again when it has moved on.
+/// Divides `range` into pieces of about `piece_bytes`, but of at least one hour. The borders are multiples of
+/// the piece length since the epoch, so a range that has moved forward, as on a dashboard, gives the same
+/// inner pieces again.
 fn divide_hours(range: TimeRange, bytes_by_hour: &BTreeMap<i64, u64>, piece_bytes: u64) -> Vec<TimeRange> {
     if bytes_by_hour.values().sum::<u64>() <= piece_bytes {
         return vec![range];
@@ -111,7 +114,8 @@ pub async fn run(
         Direction::Forward => selection.range.start_ns,
     };
     while let Some((mut runs, _lease)) = counted.try_next().await? {
-        // A stream is new in each piece, so only the piece with the most streams counts.
+        // Each piece reports its streams as new, although they are mostly the same. So only the number by
+        // which a piece exceeds the largest count so far is passed on.
         let mut streams = 0u32;
         for run in &mut runs {
             streams = streams.saturating_add(run.new_streams);

@@ -1,4 +1,9 @@
 //! Planning: finds the parts of heads and blocks that a selection has to read, and divides them into tasks.
+//!
+//! `plan_block` opens a block and answers from its counts if it can. Otherwise it lists the candidate pages,
+//! and narrows them with templates and filters. `BlockPlan::into_tasks` and `head_tasks` then group pages or
+//! runs into tasks, and tell the `RunMerger` which runs to expect. *Keys* are timestamps mapped so that
+//! larger keys are read first (see `ReadOrder`).
 
 use super::page_choice::PageChoice;
 use super::page_search::PageDeletions;
@@ -108,7 +113,8 @@ struct CountedBlock {
 /// First part of planning a block.
 enum BlockCandidates {
     Planned(BlockPlan),
-    /// Templates, filters or counts have to be read before it is known which pages are needed.
+    /// Templates, filters or counts have to be read before it is known which pages are needed. The first
+    /// field has the ordinals of the matching streams.
     Pages(Vec<u32>, ScanPlan, UnreadCounts),
 }
 
@@ -151,8 +157,8 @@ pub async fn plan_block(
     Ok(BlockPlan { filter_bytes, skipped_pages, round_trips, ..planned })
 }
 
-/// Finds the hidden rows of the pages that `plan` counts. Pages whose rows are read are searched by their tasks instead, because a
-/// limited selection starts few of these.
+/// Finds the hidden rows of the pages that `plan` counts. Pages whose rows are read are searched by their
+/// tasks instead, because a limited selection starts only a few of its tasks.
 async fn hidden_in_counts(
     engine: &Engine,
     block: &Arc<Block>,
@@ -194,7 +200,8 @@ fn find_candidates(
     let unread = block.count_pages(&mut scan, &plan.request, &plan.hidden)?;
     let (meta, stats) = (block.meta(), &plan.stats);
     stats.blocks.fetch_add(u64::from(!scan.pages.is_empty()), Relaxed);
-    // The range may lie between two runs of a series, within a segment.
+    // Note in the statistics that the query has met downsampled data. This applies even if no page is read,
+    // because the range may lie between two runs of a series, within a segment.
     if let Some(downsampled) = meta.downsampled.filter(|known| known.interval_ns > 0)
         && (!scan.pages.is_empty()
             || downsampled.has_segments
@@ -286,8 +293,8 @@ impl BlockPlan {
         self.skipped_pages > 0 && self.pages.len() <= SELECTIVE_PAGES_MAX
     }
 
-    /// Divides the plan into tasks, and registers the runs that they will return with `merger`. Returns also the numbers of
-    /// their streams.
+    /// Divides the plan into tasks, and registers the runs that they will return with `merger`. Also returns
+    /// the numbers that `merger` has given to the plan's streams.
     ///
     /// # Errors
     /// [`base::ErrorKind::Bug`] when the plan is inconsistent.

@@ -19,7 +19,8 @@ const BUDGET_SHARE: u64 = 8;
 /// A request counts as at least this size, for the buffers of its connection. That also limits the number of requests.
 pub const REQUEST_BYTES_MIN: u64 = 512 << 10;
 
-/// Most bytes that a query with this `budget` has in flight for pages, and also for opening blocks.
+/// Maximum number of bytes that a query with this `budget` has in flight for pages. The same limit applies to
+/// opening blocks.
 pub fn window_bytes(budget: &ByteBudget) -> u64 {
     WINDOW_BYTES_MAX.min(budget.limit_bytes() / BUDGET_SHARE)
 }
@@ -33,7 +34,7 @@ pub struct WindowMemory {
     process: ByteBudget,
 }
 
-/// Memory of one request, until it is dropped.
+/// Memory of one request, leased from both the query's window and the limit of the process.
 pub type WindowLease = [Lease; 2];
 
 impl WindowMemory {

@@ -1,7 +1,16 @@
 //! Merging of the rows that several sources (blocks and heads) have of one stream. A run is returned as soon
 //! as no pending task can have rows that come before it or overlap it, so little is held in memory.
 //!
-//! The merger neither waits nor reads. The scan tells it which runs are expected and which have arrived.
+//! The merger neither waits nor reads. The scan drives it:
+//!
+//! - `expect` announces a run that a task may return.
+//! - `add_run` and `finish_expected` report the task's result.
+//! - `take_complete` returns the rows that come before all pending runs, as groups that `OverlapGroup::merge`
+//!   deduplicates.
+//!
+//! Times are expressed as *keys*, and larger keys are read first (see `ReadOrder`). The *near* key of a run
+//! is its largest. If a run with the keys 30 down to 10 has arrived while one with the near key 20 is
+//! pending, only its rows above 20 are complete.
 
 use super::read_order::{KeyRange, ReadOrder};
 use super::row_hash::hash_bodies;
@@ -78,7 +87,8 @@ pub struct RunMerger {
     numbers: HashTable<u32>,
     /// Fingerprints of the streams that have returned rows.
     returned: ReturnedStreams,
-    /// Streams that overlap in two sources, in ascending order, but have no duplicates there.
+    /// Pairs of a stream and two sources (in ascending order) in which the stream overlaps in time, but has
+    /// no duplicates.
     distinct: HashSet<(u32, [u32; 2]), foldhash::fast::RandomState>,
 }
 
@@ -170,7 +180,8 @@ impl RunMerger {
         self.cover(stream, source, keys);
     }
 
-    /// Notes that `source` has rows of `stream` in `keys`, for which no other rows wait.
+    /// Notes that `source` has rows of `stream` in `keys`. Unlike `expect`, this does not make other rows
+    /// wait for them.
     pub fn cover(&mut self, stream: u32, source: u32, keys: KeyRange) {
         let Some(state) = self.streams.get_mut(stream as usize) else { return };
         // Searches from the end, because consecutive calls usually have the same source.
@@ -180,18 +191,20 @@ impl RunMerger {
         }
     }
 
-    /// Whether the rows that `stream` has in `source` and `within` these keys overlap rows of the stream in another source. Such
+    /// Whether the rows of `stream` in `source` overlap its rows in another source at a key in `within`. Such
     /// rows may be duplicates.
     pub fn overlaps_other_source(&self, stream: u32, source: u32, within: KeyRange) -> bool {
         self.shared_keys(stream, source, within).next().is_some()
     }
 
-    /// Keys `within` at which `stream` may have the same rows in `source` and in another source, once for each other source.
+    /// Returns, for each other source, the keys in `within` at which `stream` may have the same rows there as
+    /// in `source`.
     pub fn shared_keys(&self, stream: u32, source: u32, within: KeyRange) -> impl Iterator<Item = KeyRange> {
         self.shared_keys_by_sources(stream, source, within).map(|(_, keys)| keys)
     }
 
-    /// The overlaps `within` these keys that `streams` have between `source` and each other source.
+    /// Returns one `Overlap` for each other source that shares keys in `within` with `source` for one of
+    /// `streams`.
     pub fn overlaps(&self, streams: &[u32], source: u32, within: KeyRange) -> Vec<Overlap> {
         let mut overlaps = BTreeMap::new();
         for stream in streams {
@@ -306,7 +319,8 @@ impl RunMerger {
     }
 
     /// Moves the complete rows of `stream` to `groups`. Rows are complete if all pending runs of the stream
-    /// start behind them. Returns the bytes by which runs have grown, because splitting has decoded them.
+    /// start after them in read order. Returns the bytes by which runs have grown, because splitting has
+    /// decoded them.
     pub fn take_complete(&mut self, stream: u32, groups: &mut Vec<OverlapGroup>) -> u64 {
         let Some(state) = self.streams.get_mut(stream as usize) else { return 0 };
         if state.runs.is_empty() {

@@ -1,4 +1,13 @@
-//! Execution of a read plan. Starts tasks in read order, merges their runs and sends them to the client.
+//! Executes a read plan: starts tasks in read order, merges their runs and sends them to the client.
+//!
+//! A *source* is a block or a head. Times are expressed as *keys*, and a larger key is *nearer*, that is,
+//! read earlier. After `find_sources`, `Scan::run` alternates between two steps until no job is left:
+//!
+//! - `start_jobs` opens the nearest blocks, which turns them into tasks, and starts the nearest tasks. A task
+//!   waits until all blocks that overlap it are open, because only then is it known whether it may have
+//!   duplicates.
+//! - `handle` takes the result of one job. Rows go to the `RunMerger`, and `send` passes on those that are
+//!   complete.
 
 use super::block_window::{BlockWindow, OPENING_MIN};
 use super::deletions::{ScanDeletions, SourceDeletions};
@@ -93,8 +102,9 @@ pub struct Scan {
     block_window: BlockWindow,
     /// Near keys of the blocks that are being opened, by source.
     opening: BTreeMap<u32, i64>,
-    /// Runs that stay expected from the blocks which are planned again, by source. Without them, the merger would return the rows of
-    /// a running task before it knows that the block has duplicates of them.
+    /// For each block that is being planned again, the runs of its earlier plan, which stay expected
+    /// meanwhile. Without them, the merger would return the rows of a running task before it knows that the
+    /// block has duplicates of them.
     replanned: HashMap<u32, Vec<ExpectedRun>>,
     /// Tasks that have not started.
     tasks: TaskQueue,
@@ -106,7 +116,8 @@ pub struct Scan {
     /// Upper limit for `parallel_tasks`.
     parallel_tasks_max: usize,
     jobs: base::task::Group<Result<JobOutput>>,
-    /// Tasks that only compute. They need no job, with which another thread would have to wake up.
+    /// Tasks that only compute. They are polled here instead of being spawned as jobs, which would wake
+    /// another thread.
     computing: FuturesUnordered<BoxFuture<'static, Result<JobOutput>>>,
     /// Memory of plans, and of runs that wait to be merged.
     lease: Lease,
@@ -308,6 +319,8 @@ impl Scan {
                 let whole = 0..meta.size_bytes;
                 *is_on_disk.get_or_init(|| self.engine.bucket.is_on_disk(&meta.name, &[whole]))
             };
+            // Up to `opening_max` blocks are opened without a lease. Further ones are read ahead, which needs
+            // memory.
             let opening_max = match open_until {
                 _ if is_required || !self.plan.is_limited => OPENING_MIN,
                 Some(_) => 0,
@@ -325,6 +338,8 @@ impl Scan {
         }
     }
 
+    /// Opens the nearest unopened block. For a count, it passes on the keys of the other sources that overlap
+    /// the block.
     fn open_next(&mut self, lease: Option<WindowLease>) {
         let Some(UnopenedBlock { meta, source, near, .. }) = self.unopened.pop() else { return };
         let other_sources = self.plan.request.is_count_only().then(|| {
@@ -405,7 +420,12 @@ impl Scan {
         self.replanned.insert(task.source, task.expected);
     }
 
-    /// Starts the nearest task. Returns false if there is too little memory until another task has finished.
+    /// Starts the nearest task. Returns false if there is no task, or too little memory until another job has
+    /// finished.
+    ///
+    /// The parts of a task that overlap another source may have duplicates, and are read with all columns.
+    /// They are split off and queued again where possible, so that the rest keeps the cheaper request. The
+    /// task may thus be replaced by its parts, or its block be planned again, instead of being started.
     fn start_task(&mut self) -> Result<bool> {
         let Some(task) = self.tasks.peek() else { return Ok(false) };
         let lease = match self.selection.budget.lease(task.cost_bytes()) {
@@ -473,6 +493,8 @@ impl Scan {
         Ok(true)
     }
 
+    /// Runs `task` without its deleted rows. Deletions by position are applied while pages are read.
+    /// Deletions by content are applied afterwards, and need all columns and no row limit.
     fn spawn(
         &mut self,
         (task, prefetches): (ScanTask, Prefetches),
@@ -608,7 +630,8 @@ impl Scan {
         } else {
             with_keys.sort_by_key(|(keys, _)| keys.near);
         }
-        // Goes from the last run to the first. The bound of a run is the nearest key of everything behind it.
+        // Goes from the last run to the first. The bound of a run is the nearest key of everything that is
+        // sent after it.
         let mut bound = self.nearest_pending();
         let mut runs = Vec::with_capacity(with_keys.len());
         for (keys, MergedRun { stream, rows, new_streams, .. }) in with_keys {
@@ -627,7 +650,7 @@ impl Scan {
         let order = self.plan.order;
         let bound_ns =
             self.nearest_pending().map_or(order.end_ns(self.selection.range), |key| order.key(key));
-        // Sources outside the selected range are unknown.
+        // Whether no other source has rows at `keys`. That is known only within the selected range.
         let is_alone = |source: u32, keys: KeyRange| {
             self.plan.keys.intersection(keys) == Some(keys)
                 && self
@@ -640,8 +663,8 @@ impl Scan {
         Ok(self.deliver(runs).await)
     }
 
-    /// Sends `runs`, and returns false if the receiver was dropped. While jobs wait for threads, an empty list is sent too, so that a
-    /// client whose turn is over also stops a scan that finds no rows.
+    /// Sends `runs`, and returns false if the receiver was dropped. While the pool is congested, even an
+    /// empty list is sent, so that a client whose turn is over can also stop a scan that finds no rows.
     async fn deliver(&mut self, runs: Vec<Run>) -> bool {
         if runs.is_empty() && !self.engine.pool.is_congested() {
             return !self.output.is_closed();
@@ -661,7 +684,7 @@ impl Scan {
         Ok(merged)
     }
 
-    /// Nearest key that a row may have which was not read yet.
+    /// Returns the nearest key that a row which has not been read yet may have.
     fn nearest_pending(&self) -> Option<i64> {
         let task = self.tasks.peek().map(|task| task.keys.near);
         let running = self.running.values().max().copied();

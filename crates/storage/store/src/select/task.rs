@@ -1,4 +1,9 @@
 //! Scan tasks: each reads some pages of a block or some runs of a head.
+//!
+//! `ScanTask::start` picks the method. Counted pages and blocks already have their result, and
+//! `scan_head_runs` reads a head. `CachedPagesScan` reads pages, by alternating between fetching the ranges
+//! that the page cache lacks and scanning. From a local disk it fetches only the sections that a page needs
+//! first, and repeats the scan if it turns out to need another.
 
 use super::page_search::PageDeletions;
 use super::plan::ReadPlan;
@@ -28,7 +33,7 @@ use std::time::Instant;
 /// Memory of a row of a head in a task, in addition to its bytes.
 const HEAD_ROW_BYTES: u64 = 24;
 
-/// Samples of a head that are read without another thread.
+/// Maximum number of samples of a head that are read on the current thread.
 const SHORT_SCAN_FLOATS: u64 = 4096;
 
 /// Maximum scan attempts for a page whose large sections are not fetched. Each attempt fetches only the
@@ -159,14 +164,16 @@ impl ScanTask {
         (self, read_tasks)
     }
 
-    /// Splits off the pages to read that have a run which overlaps another source, unless all have. Returns also whether the
-    /// remaining pages have such a run.
+    /// Splits off the pages with a run that overlaps another source, and returns them as a new task. If all
+    /// pages have such a run, none is split off. The flag says whether the pages that stay in this task
+    /// overlap.
     pub fn split_pages(
         &mut self,
         order: ReadOrder,
         overlaps_other_source: impl Fn(u32, KeyRange) -> bool,
     ) -> (Option<Self>, bool) {
         let TaskInput::Pages(block, pages) = &mut self.input else { return (None, false) };
+        // `expected` has the runs of all pages in order, so each page takes its own from the front.
         let mut expected = self.expected.as_slice();
         let [mut apart, mut overlapping]: [(Vec<PagePlan>, Vec<ExpectedRun>); 2] = Default::default();
         for page in std::mem::take(pages) {
@@ -281,7 +288,8 @@ impl ScanTask {
 
 /// Task that runs, or waits for the bucket.
 pub struct StartedTask {
-    /// Whether the output must be polled all the time, because the task reads from the bucket. Other tasks compute by themselves.
+    /// Whether the output must be polled continuously, because the task reads from the bucket. Other tasks
+    /// make progress on the pool without being polled.
     pub fetches: bool,
     pub output: BoxFuture<'static, Result<TaskOutput>>,
 }
@@ -349,11 +357,12 @@ struct PendingPage {
     cached: WeighedPage,
     /// Ranges that are fetched before the next scan.
     missing: Vec<Range<u64>>,
-    /// Number of scans that may still fail for lack of a section. The page is complete before the next one after them.
+    /// Number of scans that may still fail for lack of a section. At 0, all missing ranges are fetched before
+    /// the next scan.
     attempts_left: u32,
     /// Whether missing ranges were fetched ahead. They share a large buffer then.
     is_prefetched: bool,
-    /// Whether the page stays out of the cache, which the scan has filled.
+    /// Whether the page stays out of the cache, because this scan has already filled the cache.
     bypasses_cache: bool,
     /// Whether any range was not in the cache.
     is_miss: bool,
@@ -479,6 +488,8 @@ impl CachedPagesScan {
         Ok(self)
     }
 
+    /// Scans one page with its fetched `parts`, and updates the cache. If it needs another section, it is
+    /// queued again.
     fn scan_page(&mut self, mut page: PendingPage, parts: &[Bytes]) -> Result<()> {
         let (block, number) = (&self.open.block, page.plan.page);
         page.is_miss |= !parts.is_empty();
@@ -535,7 +546,7 @@ impl CachedPagesScan {
         for (ordinal, mut rows) in runs {
             let Some(stream) = self.open.stream_number(ordinal) else { continue };
             if let RunRows::Spans(spans) = &mut rows {
-                // The scan withdraws this near other sources.
+                // The scan clears this flag again if other sources have rows at nearby times.
                 spans.has_no_versions = block.has_no_versions();
             }
             self.output.add(
@@ -550,7 +561,7 @@ impl CachedPagesScan {
 }
 
 impl TaskOutput {
-    /// The same output. If `request` asks for spans, all of them are in columns, and their order of arrival is set.
+    /// If `request` asks for spans, converts all runs to spans in columns, and sets their order of arrival.
     pub fn with_spans_for(mut self, request: &ScanRequest) -> Result<Self> {
         if !request.returns_spans() {
             return Ok(self);

@@ -30,7 +30,8 @@ const LIMITED_GROWTH: u64 = 3;
 /// Near key of a task, and its number, which keeps tasks with equal keys in the order of their block.
 type Place = (Reverse<i64>, u64);
 
-/// Ranges that a task lacks; `None` without any.
+/// The source, the block and the byte ranges that a task must fetch from the object store. `None` if there
+/// are none.
 type Missing = Option<(u32, Arc<OpenBlock>, Vec<Range<u64>>)>;
 
 /// Requests by the source whose ranges they fetch.
@@ -140,7 +141,8 @@ impl TaskQueue {
         self.memory.used_bytes() < before
     }
 
-    /// Fills the window. Blocks that are not open yet may have tasks up to the key `unplanned`, which must get their place first.
+    /// Fills the window. Blocks that are not open yet may have tasks at the key `unplanned` or after it in
+    /// read order, so only nearer tasks are requested.
     pub fn read_ahead(&mut self, unplanned: Option<i64>) {
         if self.memory.is_scarce() {
             self.release();
@@ -174,6 +176,7 @@ impl TaskQueue {
     fn request(&mut self, mut batch: Vec<(Place, ScanTask)>, free: u64) -> bool {
         let mut missing: Vec<Missing> = batch.iter().map(|(_, task)| self.missing(task)).collect();
         let mut requests = join(&missing);
+        // Drop the last quarter of the tasks until the joined requests fit into the memory.
         while memory_bytes(&requests) > free {
             missing.truncate(missing.len() * 3 / 4);
             requests = join(&missing);

@@ -25,7 +25,7 @@ use tokio::time::{Instant, sleep, timeout};
 const INTERVAL: Duration = Duration::from_secs(2);
 
 /// Minimum time between two listings of a part after an announced change, for each [`PAGE_OBJECTS`] objects
-/// in it. Otherwise `LONG_PAUSE` applies.
+/// in it. `LONG_PAUSE` applies to other changes. See `Documents::is_due`.
 const SHORT_PAUSE: Duration = Duration::from_secs(10);
 const LONG_PAUSE: Duration = Duration::from_secs(60);
 const PAGE_OBJECTS: usize = 1000;
@@ -166,6 +166,7 @@ impl Documents {
         }
     }
 
+    /// Returns the maximum age of a cached change mark, and the maximum interval between listings.
     fn ages(&self, last: Option<&Round>) -> (Duration, Duration) {
         let may_change_silently =
             self.usage == DocumentUsage::Unannounced && last.is_none_or(|last| last.has_objects);
@@ -173,6 +174,10 @@ impl Documents {
         if is_quiet { QUIET_AGES } else { CLUSTER_AGES }
     }
 
+    /// Whether the next comparison is due. After the long pause, any sign of a change or a problem is enough.
+    /// After the short pause, only a known loss is, or a change that was announced or is cheap to check
+    /// because the bucket is a local directory. Pauses grow with the number of pages in the listing, except
+    /// for a known loss.
     async fn is_due(&self, copy: &DocumentCopy<'_>, last: &Round, mark: &Option<ChangeMark>) -> bool {
         let (elapsed, is_free) = (last.ended.elapsed(), self.bucket.local_directory().is_some());
         let has_changed = mark.is_none() || *mark != last.mark;
@@ -227,6 +232,8 @@ impl Documents {
         *objects = listed.len();
         let (stored, none) = (by_document(&listed), Listing::default());
         drop(listed);
+        // Returns a document's name and newest version in the bucket, if that version differs from the
+        // copy's, or if the bucket lacks an object that the copy has.
         let differs = |name: &String, kept: &Listing| {
             let stored = stored.get(name).unwrap_or(&none);
             (stored.newest() != kept.newest() || !stored.includes(kept))

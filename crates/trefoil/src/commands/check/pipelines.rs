@@ -49,6 +49,7 @@ enum Branch<'c> {
     Text(String, Vec<Branch<'c>>),
 }
 
+/// Returns the sources of `signal`. Sources with the same stages and destination are grouped into one entry.
 fn sources(config: &AgentConfig, signal: Signal) -> Vec<Sources<'_>> {
     let mut found: Vec<Sources<'_>> = Vec::new();
     let mut add = |name: String, stages: String, to| match found
@@ -230,6 +231,7 @@ fn list(names: &[String]) -> String {
 /// Summarizes a processor step in a few words.
 fn summary(step: &ProcessorConfig) -> String {
     let settings = &step.settings;
+    // Counts the items of a list. An item with its own `statements` counts as that many.
     let count = |value: &Value| -> usize {
         match value {
             Value::Array(items) => {
@@ -308,6 +310,8 @@ impl<'c> Tree<'c, '_> {
         }
     }
 
+    /// Prints a processor and, the first time, its branches. `start` is the prefix of its own line, and
+    /// `below` that of its branches.
     fn step(&mut self, step: &'c ProcessorConfig, signal: Signal, start: &str, below: &str) {
         let _ = write!(self.out, "{start}{}: {}", step.name, summary(step));
         if !self.shown.insert((step.name.as_str(), signal)) {

@@ -145,8 +145,8 @@ pub fn named_tenant(args: &ImportOptions) -> Option<String> {
     tenant_of_headers(&args.connection.header).or_else(|| args.connection.org_id.clone())
 }
 
-/// Returns the tenant named with `--header`. It is extracted here because each import request sets that header itself, which would override
-/// it.
+/// Returns the tenant in an `X-Scope-OrgID` header given with `--header`. It is extracted here because each
+/// import request sets that header itself, which would override the user's value.
 fn tenant_of_headers(headers: &[String]) -> Option<String> {
     let mut pairs = headers.iter().filter_map(|header| header.split_once(':'));
     let (_, tenant) = pairs.rfind(|(name, _)| name.trim().eq_ignore_ascii_case("x-scope-orgid"))?;
@@ -158,7 +158,8 @@ pub fn warn(text: &str) {
     eprintln!("{}", Colors::stderr().warning(&visible(text)));
 }
 
-/// Shows the progress towards `pending`, or that of planning without it.
+/// Starts a task that shows the progress towards `pending`, or the progress of planning if `pending` is
+/// `None`.
 fn show(progress: Arc<Progress>, pending: Option<Amount>, nouns: Nouns, quiet: bool) -> JoinHandle<()> {
     let title = if pending.is_some() { "importing" } else { "planning" };
     let mut bar = ProgressBar::new(title, pending.map_or(0, |pending| pending.stored_bytes), quiet);

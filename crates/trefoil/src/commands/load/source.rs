@@ -81,6 +81,7 @@ impl FileSource {
         for path in files {
             let is_only = files.len() == 1;
             match self.read_file(path) {
+                // It is an error if the only file that the user has named is skipped as a whole.
                 Ok(skipped)
                     if is_only && skipped.first().is_some_and(|skipped| Path::new(&skipped.name) == path) =>
                 {
@@ -115,6 +116,8 @@ impl FileSource {
         })
     }
 
+    /// Reads one file or archive member, and sends its lines. `is_live` is set for standard input, whose
+    /// lines are sent as soon as a read would block.
     fn read_text(
         &mut self,
         mut text: LogText<'_>,
@@ -202,7 +205,7 @@ impl FileSource {
     }
 
     fn note_assumption(&mut self, assumption: Assumption, name: &str) {
-        // Reading such a format as UTC is worth a note only if the user has named a zone.
+        // A note that a time format is always read as UTC is useful only if the user has named a zone.
         if assumption == Assumption::FormatInUtc && !self.settings.has_zone {
             return;
         }

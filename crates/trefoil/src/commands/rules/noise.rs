@@ -78,7 +78,8 @@ pub async fn replay(options: &RulesReplayOptions) -> Result<()> {
     Ok(())
 }
 
-/// Prints the alerts with the time at which they would begin after the change.
+/// Prints each alert and how the change would affect it. An alert is paired with the first alert after the
+/// change that has the same labels and overlaps it in time.
 fn print_alerts([before, after]: [&Value; 2]) {
     let alerts = |outcome: &Value| outcome["alerts"].as_array().cloned().unwrap_or_default();
     let (before, mut after) = (alerts(before), alerts(after));

@@ -34,7 +34,7 @@ pub struct Layout {
     pub colors: Colors,
 }
 
-/// Widths of the columns before the durations.
+/// Widths of the columns before the durations, in characters.
 #[derive(Clone, Copy)]
 struct Widths {
     service: usize,

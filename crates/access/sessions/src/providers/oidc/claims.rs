@@ -43,10 +43,11 @@ impl KeySet {
         Self(set["keys"].as_array().into_iter().flatten().filter_map(parse).take(KEYS_MAX).collect())
     }
 
-    /// The claims of `token`, not checked yet; `None` unless one of the keys has signed it.
+    /// Verifies the signature of `token` and returns its claims, which the caller must still check. Returns
+    /// `None` if none of the keys has signed the token.
     ///
     /// # Errors
-    /// The token is no JWT with an asymmetric signature.
+    /// The token is too large, or is not a JWT with an asymmetric signature.
     pub fn verify(&self, token: &str) -> Result<Option<Claims>, Failure> {
         let header =
             (token.len() <= TOKEN_BYTES_MAX).then(|| jsonwebtoken::decode_header(token).ok()).flatten();
@@ -59,6 +60,7 @@ impl KeySet {
                 _ => format!("the token is no JWT of at most {TOKEN_BYTES_MAX} bytes"),
             });
         };
+        // Verify only the signature here. `Claims::check` checks the expiry time and the audience.
         let mut validation = Validation::new(header.alg);
         validation.required_spec_claims.clear();
         (validation.validate_exp, validation.validate_aud) = (false, false);
@@ -131,6 +133,7 @@ impl Claims {
             return invalid("the token lacks the claim sub or exp".to_owned());
         };
         let skew = config.clock_skew.0 / SECOND_NS;
+        // The token is valid from the later of `nbf` (not before) and `iat` (issued at).
         let begins = self.seconds("nbf").max(self.seconds("iat")).unwrap_or(now_seconds);
         let problem = match (now_seconds.saturating_sub(expires), begins.saturating_sub(now_seconds)) {
             (late, _) if late >= skew => format!("has expired {late} s ago"),
@@ -186,8 +189,12 @@ impl Claims {
         }
     }
 
-    /// Whether the provider vouches for the claim `email`. Many let people enter any address. Google verifies an address only once,
-    /// unless Gmail or a Workspace domain hosts it, so a private account keeps the address of a former employer.
+    /// Whether the provider vouches for the claim `email`. Many providers let users enter any address, so
+    /// `email_verified` is required.
+    ///
+    /// Google verifies an address only once, so a private Google account can keep the address of a former
+    /// employer. With Google, the address must therefore also be hosted by Gmail or by a Workspace domain
+    /// (the claim `hd`).
     fn has_trusted_email(&self, config: &OidcConfig) -> bool {
         let is_hosted = !self.text("hd").is_empty() || self.text("email").ends_with("@gmail.com");
         self.0["email_verified"] == true && (is_hosted || !is_google(config))
@@ -210,6 +217,7 @@ impl Claims {
     pub fn profile(&self, config: &OidcConfig) -> Profile {
         let is_trusted = |path: &&String| *path != "email" || self.has_trusted_email(config);
         let groups = config.groups_claims.iter().filter(is_trusted).flat_map(|path| self.texts(path));
+        // Entra sends one of these claims in place of the groups if the person has too many.
         let has_overage = self.0["_claim_names"].get("groups").is_some() || self.0["hasgroups"] == true;
         let name = NAME_CLAIMS.iter().map(|name| self.text(name)).find(|name| !name.is_empty());
         Profile {

@@ -1,8 +1,12 @@
-//! Recurrence rules (RFC 5545, 3.3.10). They work with times on the clock and know no time zone.
+//! Expands recurrence rules (RFC 5545, 3.3.10). They work with wall-clock times, without a time zone.
 //!
-//! Calendars come from outside, so the work for them must be bounded. The crate `rrule` 0.14 expands a whole period before it
-//! applies its limit: the first date of a yearly rule that lists every weekday, hour, minute and second (465 bytes) takes it
-//! 1.5 GB of memory.
+//! `Recurrence::times` steps through the periods (days, weeks, months or years) that `FREQ` and `INTERVAL`
+//! select. In each, it combines the days that pass the `BY…` filters with the times of day, and then applies
+//! `BYSETPOS`, `UNTIL` and `COUNT`.
+//!
+//! Calendars are untrusted, so a `Budget` bounds this work. The crate `rrule` 0.14 expands a whole period
+//! before it applies its limit: it needs 1.5 GB of memory for the first date of a 465-byte yearly rule that
+//! lists every weekday, hour, minute and second.
 
 use super::syntax::local_time;
 use base::{Error, Result};
@@ -53,7 +57,8 @@ impl Numbers {
         text.split(',').map(|item| item.trim().parse().ok().filter(is_valid)).collect::<Option<_>>().map(Self)
     }
 
-    /// Whether they include the item `number` of `count`.
+    /// Whether the values include item `number` (from 1) of `count`, counted from either end. For example,
+    /// both 31 and -1 allow day 31 of 31.
     fn allow(&self, number: i16, count: i16) -> bool {
         self.0.is_empty() || self.0.contains(&number) || self.0.contains(&(number - count - 1))
     }
@@ -140,7 +145,8 @@ impl Recurrence {
         Some(())
     }
 
-    /// Takes the parts that the rule leaves open from its first time.
+    /// Fills in the `BY…` parts that the rule omits from the start of the series. For example, a weekly rule
+    /// without `BYDAY` repeats on the weekday of its start.
     fn complete(&mut self) {
         let first = self.first;
         if self.weekdays.is_empty() && self.year_days.0.is_empty() && self.month_days.0.is_empty() {
@@ -172,6 +178,7 @@ impl Recurrence {
         let (clock_times, mut found) = (self.clock_times(), Vec::new());
         budget.spend(clock_times.len())?;
         let mut left = self.count.unwrap_or(usize::MAX);
+        // Hourly rules step through every day, and `has_hour` applies their interval.
         let interval = if self.frequency == Frequency::Hourly { 1 } else { self.interval };
         for period in (0_i64..).map(|number| number * interval) {
             let Some(start) = self.period_start(period).filter(|day| *day <= last.date() && left > 0) else {
@@ -179,7 +186,7 @@ impl Recurrence {
             };
             let end = self.period_start(period + 1).unwrap_or(Date::MAX);
             budget.spend(1)?;
-            // Earlier periods matter only if their times are counted.
+            // Periods before the window matter only if their times count towards `COUNT`.
             if self.count.is_none() && end <= window.start().date() {
                 continue;
             }
@@ -200,6 +207,7 @@ impl Recurrence {
         Ok(found)
     }
 
+    /// Applies `BYSETPOS` to the `times` of one period: 1 selects the first, and -1 the last.
     fn at_positions(&self, times: Vec<DateTime>) -> Vec<DateTime> {
         let (positions, count) = (&self.positions.0, times.len() as i64);
         let has = |position: i64| i16::try_from(position).is_ok_and(|position| positions.contains(&position));
@@ -219,7 +227,8 @@ impl Recurrence {
         times
     }
 
-    /// First day of the day, week, month or year that comes `number` after the one with the first time.
+    /// The first day of the period (day, week, month or year) that is `number` periods after the one in which
+    /// the series begins.
     fn period_start(&self, number: i64) -> Option<Date> {
         let (day, span) = (self.first.date(), Span::new());
         let (start, span) = match self.frequency {
@@ -235,6 +244,8 @@ impl Recurrence {
         day.saturating_sub(day.weekday().since(self.week_start.unwrap_or(Weekday::Monday)).days())
     }
 
+    /// Whether `time` is a multiple of `INTERVAL` hours after the start of an hourly series. Always true for
+    /// other frequencies.
     fn has_hour(&self, time: DateTime) -> bool {
         let hours = || {
             time.date().duration_since(self.first.date()).as_hours()

@@ -21,7 +21,8 @@ pub struct Component<'a> {
     pub children: Vec<Self>,
 }
 
-/// Joins folded lines. A fold may lie within a character, so this comes before the decoding.
+/// Joins folded lines, and removes carriage returns and a byte order mark. A fold may split a multi-byte
+/// character, so this is done before UTF-8 decoding.
 pub fn unfold(bytes: &[u8]) -> String {
     let mut joined = Vec::with_capacity(bytes.len());
     for &byte in bytes.strip_prefix(b"\xef\xbb\xbf").unwrap_or(bytes).iter().filter(|byte| **byte != b'\r') {
@@ -51,14 +52,14 @@ pub fn components(text: &str) -> Result<Vec<Component<'_>>> {
             open.last_mut().ok_or_else(invalid)?.properties.push(property);
         }
     }
-    // A file that is cut off would take shifts away.
+    // Reject a truncated file, which would otherwise silently lose shifts.
     if !open.is_empty() || calendars.is_empty() || !calendars.iter().all(|one| one.is("VCALENDAR")) {
         return Err(invalid());
     }
     Ok(calendars.into_iter().flat_map(|calendar| calendar.children).collect())
 }
 
-/// Parses `20260105`, `20260105T090000` or `20260105T090000Z` as a time on the clock.
+/// Parses `20260105`, `20260105T090000` or `20260105T090000Z` as a wall-clock time. The `Z` is ignored.
 pub fn local_time(text: &str) -> Result<DateTime> {
     let invalid = |_| Error::invalid(format!("{text:?} is no time such as 20260105T090000Z"));
     text.trim_end_matches('Z').parse().map_err(invalid)
@@ -111,7 +112,8 @@ impl<'a> Component<'a> {
         self.all(name).next().map_or("", |property| property.value)
     }
 
-    /// Returns the value of the first property `name`, with text escapes decoded.
+    /// Returns the value of the first property `name`, with escaped line breaks replaced by spaces and all
+    /// other backslashes removed.
     pub fn text(&self, name: &'static str) -> String {
         self.value(name).replace("\\n", " ").replace('\\', "")
     }

@@ -12,7 +12,8 @@ use base::unit::DAY_NS;
 use std::collections::HashSet;
 use std::sync::Arc;
 
-/// Age at which the entry of a recipient who gets no repeats is written again, so that it outlasts the retention of the log.
+/// Age at which the log entry of a recipient who gets no repeats is written again, so that the log's
+/// retention does not remove it.
 const RENEWAL_NS: i64 = DAY_NS;
 
 impl State {
@@ -100,6 +101,7 @@ impl AlertmanagerState {
             return Outcome::Known;
         }
         let message = &self.message(setup, &group.id, &group.route, alerts, now_ns);
+        // There is nothing to send, so only renew the log entry.
         if message.is_firing() && (ended == 0 || !target.integration.sends_resolved) {
             let memory = self.state.lock().log.memory(&key);
             let (incident, has_own_key) = self.incident(target, message);

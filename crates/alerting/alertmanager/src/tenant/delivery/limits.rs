@@ -20,10 +20,11 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore, SemaphorePermit};
 const WAITING_BYTES_MAX: usize = 64 << 20;
 const RECEIVER_WAITING_BYTES_MAX: usize = 32 << 20;
 
-/// Memory that each receiver gets for small groups, however much the others have.
+/// Memory that each receiver may use for small groups, even when the limits above are reached.
 const RECEIVER_WAITING_BYTES_MIN: usize = 64 << 10;
 
-/// Memory of the notifications that a tenant formats and sends at once. Each counts as at least 1 MiB until it is formatted.
+/// Memory limit, in KiB, for the notifications that a tenant formats and sends at once. Each counts as at
+/// least 1 MiB until it is formatted.
 const SENDING_KIB_MAX: u32 = 64 << 10;
 
 /// Memory of a connection that waits for its answer.
@@ -48,8 +49,9 @@ pub(in crate::tenant) struct DeliveryState {
     first_sendings: Semaphore,
     /// By receiver and integration.
     windows: WeakMap<(String, String), Window>,
-    /// By the address of a window, and by topic.
+    /// Lets one notification at a time queue for a slot, keyed by the address of a window and by topic.
     gates: WeakMap<(usize, u64), Semaphore>,
+    /// Serialises the notifications of one group to one integration.
     orders: WeakMap<NotificationKey, Semaphore>,
 }
 
@@ -115,6 +117,7 @@ impl DeliveryState {
             bucket.fill(per_second, burst, now_ns);
             bucket.try_take(1.0)
         };
+        // A rate of 0 means no limit, and a negative rate rejects everything.
         if per_second == 0.0 || (per_second > 0.0 && take()) {
             return Ok(());
         }
@@ -153,7 +156,7 @@ impl DeliveryState {
         is_due
     }
 
-    /// The window of `integration` of `receiver`.
+    /// The concurrency window of `integration` of `receiver`.
     pub(super) fn window(&self, receiver: &str, integration: &str) -> Arc<Window> {
         shared(&self.windows, (receiver.to_owned(), integration.to_owned()), Window::default)
     }
@@ -166,6 +169,9 @@ impl DeliveryState {
         let place = window.enter().await;
         let kib = u32::try_from(bytes >> 10).unwrap_or(u32::MAX).min(SENDING_KIB_MAX);
         let is_small = kib < LARGE_KIB_MIN;
+        // A small notification that is alone in its window takes a `first_sendings` permit if one is free.
+        // Any other waits for the tenant's memory, and a large one also for the memory that all tenants
+        // share.
         let reserved = (place.is_alone && is_small).then(|| self.first_sendings.try_acquire().ok()).flatten();
         let of_tenant = if reserved.is_none() { self.sending_kib.acquire_many(kib).await.ok() } else { None };
         let of_all = if is_small { None } else { LARGE_SENDING_KIB.acquire_many(kib).await.ok() };
@@ -193,6 +199,7 @@ impl Slot<'_> {
 /// A map whose values live only while somebody holds a reference to them.
 type WeakMap<K, V> = Mutex<HashMap<K, Weak<V>>>;
 
+/// Returns the live value for `key`, or creates one. Dead entries are purged whenever the map is full.
 fn shared<K: Hash + Eq, V>(all: &WeakMap<K, V>, key: K, new: impl FnOnce() -> V) -> Arc<V> {
     let mut all = all.lock();
     if let Some(value) = all.get(&key).and_then(Weak::upgrade) {

@@ -1,4 +1,9 @@
-//! Finds the windows that the rules of a group must evaluate, apart from their newest ones.
+//! Finds the past windows that the rules of a group must evaluate in addition to the newest one: windows that
+//! were missed, and windows that have received late rows.
+//!
+//! In each evaluation, `follow_arrivals` advances every rule to its newest window. `ask_for_late_rows` then
+//! queries the stores for the streams with late rows, and `note_late_rows` adds the affected windows to the
+//! rule's `changed` backlog.
 
 use super::backlog::Backlog;
 use super::ledger::Ledger;
@@ -25,6 +30,7 @@ impl LateEvents {
     /// if some rows are too old.
     fn note_late_rows(&mut self, run: &RunStats) -> bool {
         let Windows { interval_ns, reach_ns, grace_ns, hold_ns, .. } = self.windows;
+        // Newer rows need no catching up, because a regular evaluation still includes them.
         if run.min_ns <= self.newest_ns - interval_ns - grace_ns {
             // The surrounding windows are needed to tell whether the expression held for as long as `for`
             // requires.
@@ -48,6 +54,8 @@ impl GroupEvaluator {
             let interval_ns = is_active.then_some(self.interval_ns);
             let Some(state) = self.rules.get_mut(at) else { continue };
             let is_new = state.late.events.is_none();
+            // The rule is new, inactive or has another interval. Keep its state only if its windows are
+            // unchanged.
             if std::mem::replace(&mut state.late.interval_ns, interval_ns) != interval_ns || !is_active {
                 let windows = interval_ns.and_then(|interval_ns| Windows::of(rule, interval_ns));
                 let kept =

@@ -1,4 +1,9 @@
-//! Evaluates the windows in a rule's backlogs, and keeps the results that nobody has been notified about.
+//! Evaluates the past windows in a rule's backlogs, and queues the results that nobody has been notified
+//! about.
+//!
+//! `evaluate_windows` runs the rule as a range query. `enter_results` drops the results that the ledger
+//! already has. For windows that the ledger does not cover, `recorded_alerts` looks in the alerts metric
+//! instead. `keep_result` queues the rest, so that they take part in the next regular evaluations.
 
 use super::ledger::{Novelty, SeriesId};
 use super::{AGE_NS_MAX, LateResult};
@@ -38,6 +43,7 @@ const WAITING_MAX: usize = 10_000;
 /// reported that window.
 const REPORT_DELAY_NS: i64 = MINUTE_NS;
 
+/// The reason why a window is in a backlog: it was never evaluated, or late rows have arrived in it.
 #[derive(Clone, Copy, PartialEq)]
 enum Cause {
     Missed,
@@ -93,8 +99,8 @@ impl GroupEvaluator {
                 events.unreadable.add(steps.start_ns..=steps.end_ns, steps.step_ns);
                 events.retry_ns = events.newest_ns + RETRY_PAUSE_NS;
             }
-            // Missing rows cannot produce a false result for such a rule, so the readable rows are evaluated
-            // now.
+            // For a rule with late-event windows, missing rows cannot produce a false result, so evaluate the
+            // readable rows now.
             series = environment
                 .engines
                 .tolerating_missing_data()
@@ -168,6 +174,7 @@ impl GroupEvaluator {
     ) -> Result<BTreeMap<Labels, BTreeSet<i64>>> {
         let Some(events) = self.late_events(at) else { return Ok(BTreeMap::new()) };
         let (step_ns, lag_ns) = (events.windows.interval_ns, events.windows.lag_ns);
+        // The time of the last regular evaluation whose window ends at or before `end_ns`.
         let evaluated_until = |end_ns: i64| end_ns - (end_ns - events.newest_ns).rem_euclid(step_ns) + lag_ns;
         let last_ns = (steps.end_ns + events.windows.grace_ns + REPORT_DELAY_NS).min(events.newest_ns);
         let times =
@@ -194,6 +201,9 @@ impl GroupEvaluator {
         let Some(state) = self.rules.get_mut(at) else { return };
         let Some(events) = state.late.events.as_deref_mut() else { return };
         let (id, windows) = (SeriesId::of(&candidate.labels), &events.windows);
+        // An episode is a run of consecutive windows with a result, given by its first and last end time.
+        // `count` is the number of new results in episodes that last as long as `for`, and `peak` is the
+        // highest of them.
         let (mut episode_ns, mut count, mut peak) = ((0, i64::MIN), 0, None);
         for (end_ns, value, novelty) in candidate.points {
             if end_ns > episode_ns.1 {
@@ -210,6 +220,8 @@ impl GroupEvaluator {
             }
         }
         let Some((window_ns, value)) = peak else { return };
+        // The result stays in force for as many evaluations as its windows span: at least one, and otherwise
+        // no longer than the rule's longest range.
         let evaluations = ((count * windows.step_ns).min(windows.reach_ns) / windows.interval_ns).max(1);
         let known = events.results.get(&candidate.labels).map(|known| known.evaluations_left);
         if known.is_none() && events.results.len() >= WAITING_MAX {

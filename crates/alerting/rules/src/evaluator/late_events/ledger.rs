@@ -1,4 +1,5 @@
-//! The results from a rule's recent windows. They distinguish a new event from one that was already reported.
+//! The ledger records a rule's results by series and window. When a past window is evaluated again,
+//! `Ledger::novelty` uses it to distinguish a new event from one that was already reported.
 
 use super::windows::Windows;
 use base::unit::{DAY_NS, HOUR_NS};
@@ -12,7 +13,7 @@ const RESULTS_MAX: usize = 20_000;
 /// Memory of a result.
 const RESULT_BYTES: usize = 48;
 
-/// Time for which the results of regular evaluations are kept. The metric of alerts has them for longer.
+/// Retention of the results of regular evaluations. The alerts metric keeps them for longer.
 const KEPT_NS: i64 = HOUR_NS;
 
 /// Minimum factor for a value to count as higher. A smaller rise may be floating-point rounding.
@@ -53,7 +54,7 @@ pub(super) struct Ledger {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Novelty {
     Known,
-    /// A window shortly afterwards has had the result, probably from the same rows.
+    /// A window that ends shortly afterwards already had a result, probably from the same rows.
     Overlapped,
     New,
     /// The ledger does not know; only the alerts metric does.
@@ -84,8 +85,8 @@ impl Ledger {
 
     /// Notes a result of the window that ends at `end_ns`, while the newest window ends at `now_ns`.
     pub fn note(&mut self, series: SeriesId, end_ns: i64, value: f64, now_ns: i64) {
-        // The alerts metric stores a late result at the time when it was reported, where no lookup would find
-        // it.
+        // Keep a late result for a day. The alerts metric stores it at the time when it was reported, not at
+        // its window, so a lookup there would not find it.
         let expires_ns = now_ns.saturating_add(if end_ns < now_ns { DAY_NS } else { KEPT_NS });
         let entry = self.entries.entry((series, self.number(end_ns))).or_insert(Entry { value, expires_ns });
         if value > entry.value {
@@ -93,6 +94,9 @@ impl Ledger {
         }
     }
 
+    /// Classifies the result `value` of the window that ends at `end_ns`, by looking for a recorded result in
+    /// that window or within the grace period after it. A window that already had a result counts as new only
+    /// if a higher value proves a new row.
     pub fn novelty(&self, windows: &Windows, series: SeriesId, end_ns: i64, value: f64) -> Novelty {
         let last_ns = end_ns + if windows.grace_ns > 0 { windows.grace_ns + self.step_ns } else { 0 };
         match self.entries.range((series, self.number(end_ns))..=(series, self.number(last_ns))).next() {
@@ -121,6 +125,7 @@ impl Ledger {
         self.entries.retain(|_, entry| entry.expires_ns > now_ns);
         self.unknown_until_ns = self.unknown_until_ns.max(now_ns - KEPT_NS);
         self.stand_in_ns.take_if(|times_ns| *times_ns.end() <= self.unknown_until_ns);
+        // Shrink to at most three quarters of the limit. The dropped windows become unknown.
         if self.entries.len() > RESULTS_MAX {
             let mut numbers: Vec<_> = self.entries.keys().map(|(_, number)| *number).collect();
             let border = *numbers.select_nth_unstable(self.entries.len() - RESULTS_MAX * 3 / 4).1;

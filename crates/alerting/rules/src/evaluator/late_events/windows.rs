@@ -1,4 +1,9 @@
-//! The windows in which an alerting rule reads log lines or spans.
+//! Describes the time windows in which an alerting rule reads log lines or spans.
+//!
+//! With a 1-minute interval and no `for`, the windows of a `[5m]` range overlap, so a late row is still seen
+//! by the next evaluations: `grace_ns` is 2.5 minutes. The windows of a `[20s]` range do not overlap, so
+//! `grace_ns` is 0, each window ends `LAG_NS` before its evaluation, and `step_ns` is 20 seconds, so that no
+//! row falls between two windows.
 
 use crate::evaluator::missing_data::{Effect, effect_of_missing_rows};
 use crate::group::ParsedRule;
@@ -10,11 +15,12 @@ use model::{Labels, Signal};
 /// Time by which the ruler's clock may be ahead of an ingester's without further queries.
 pub(super) const CLOCK_LEAD_NS_MAX: i64 = SECOND_NS;
 
-/// Time by which a window ends before its evaluation if no later window overlaps it. The store does not note rows that are less
-/// late, so the evaluation must wait for them.
+/// Time by which a window ends before its evaluation if no later window overlaps it. The store does not
+/// record rows as late below this delay, so the evaluation must wait for them.
 const LAG_NS: i64 = LATE_NS_MIN + CLOCK_LEAD_NS_MAX;
 
-/// Maximum number of steps into which an interval is divided, so that windows that are shorter leave no gaps.
+/// Maximum number of steps into which an interval is divided, so that windows shorter than the interval leave
+/// no gaps.
 const STEPS_PER_INTERVAL_MAX: i64 = 600;
 
 #[derive(Clone, Debug, PartialEq)]
@@ -32,7 +38,7 @@ pub(super) struct Windows {
     pub grace_ns: i64,
     /// See [`LAG_NS`]; 0 if windows overlap.
     pub lag_ns: i64,
-    /// `for`
+    /// The rule's `for` duration.
     pub hold_ns: i64,
     /// Whether a higher value proves that a new matching row has arrived in the window.
     pub has_exact_counts: bool,

@@ -1,4 +1,9 @@
-//! Runs two servers, one whose scraper has stopped and one that gets all samples, and compares their alerts.
+//! A property test that compares the alerts of two servers: one for which the scraper of an instance stops,
+//! and a twin that gets all samples.
+//!
+//! Missing data must never start an alert, nor end an alert about a single instance, unless the twin agrees.
+//! Once the lost samples have left all ranges, the alerts that the remaining data proves must still start and
+//! end.
 
 use super::tests::{series, stop};
 use crate::evaluator::GroupEvaluator;
@@ -16,7 +21,8 @@ const INSTANCES: [&str; 3] = ["lost", "a", "b"];
 /// After this time, the last samples of the lost instance have left all ranges and the lookback.
 const SETTLING_S: i64 = 7 * 60;
 
-/// Name, a part that may be recorded, and the condition on its results `X`. Alerts whose name begins with `Each` are about one instance.
+/// Each item has the alert's name, an expression that may become a recording rule, and a condition in which
+/// `X` stands for that expression. Alerts whose name begins with `Each` are about one instance.
 const CONDITIONS: [(&str, &str, &str); 9] = [
     ("EachDown", "up", "X == 0"),
     ("EachFlapping", "changes(up[1m])", "X > 0"),
@@ -69,7 +75,8 @@ impl Server {
     }
 }
 
-/// Each of `states` says which instances are up for three evaluations.
+/// Runs both servers and checks their alerts. Each item of `states` says which instances are up for three
+/// evaluations. The scraper of the instance `lost` stops after `stop_s` seconds.
 async fn compare(states: Vec<[bool; 3]>, stop_s: i64) {
     let (mut lacking, mut twin) = (Server::new(), Server::new());
     let (mut before, mut settled) = (Firing::new(), Firing::new());

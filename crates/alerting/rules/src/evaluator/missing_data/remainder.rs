@@ -1,5 +1,11 @@
-//! Evaluates an alerting rule over the data that remains. The frozen recording rules that it reads are computed in memory first,
-//! because storing their results would leave sums that are too low.
+//! Evaluates an alerting rule over the data that remains when some is missing. The frozen recording rules
+//! that it reads are computed in memory first, because storing their results would leave sums that are too
+//! low.
+//!
+//! `stages_of` lists those rules in dependency order, followed by the alerting rule. `run_stages` then finds
+//! the time at which the missing data ends (`border`), and shortens the lookback to hide the last samples
+//! before it. It gives up if the missing data could itself produce a result (`effect_of`). Otherwise it
+//! computes each rule into an in-memory overlay (`compute`), and evaluates the alerting rule on top.
 
 use super::Query;
 use super::effect::{Effect, MissingData};
@@ -74,6 +80,8 @@ impl GroupEvaluator {
         let reads_frozen = !self.frozen_inputs(&alert.rule, frozen)?.is_empty();
         let evaluation = async {
             let stages = self.stages_of(alert, frozen, ts_ns).await?;
+            // First try with only the known losses. If that is not possible, assume that any recent rows may
+            // be missing.
             if is_readable && stages.iter().all(Stage::knows_its_losses) {
                 match self.run_stages(&stages, None).await {
                     Err(error) if error.kind() == ErrorKind::Unavailable => {}
@@ -93,6 +101,8 @@ impl GroupEvaluator {
     /// Returns the frozen rules that `alert` depends on, each before the rules that read it, and then
     /// `alert`. Returns `None` if this node lacks the definition of one, or if there are too many.
     async fn stages_of(&self, alert: Query, frozen: &FrozenRules, ts_ns: i64) -> Option<Vec<Stage>> {
+        // A breadth-first search. Each rule is paired with how far back its results are needed: the sum of
+        // the ranges of the rules that lead to it.
         let (mut readings, mut next) = (vec![(alert.rule.clone(), 0_i64)], 0);
         while let Some((reader, span_ns)) = readings.get(next).cloned() {
             let range_ns = reader.sources().iter().filter_map(|source| source.range_ns).max().unwrap_or(0);
@@ -205,6 +215,7 @@ impl GroupEvaluator {
             for (at, (ts_ns, value)) in series.points.iter().enumerate().skip(stored_count) {
                 recorder.add(labels.clone(), *ts_ns, value);
                 let next_ns = series.points.get(at + 1).map_or(end_ns + step_ns, |(next_ns, _)| *next_ns);
+                // The next step has no result, so end the series there, as a regular evaluation would.
                 if next_ns > ts_ns + step_ns {
                     recorder.end_series(labels.clone(), ts_ns + step_ns);
                 }
@@ -243,7 +254,8 @@ impl Stage {
     }
 }
 
-/// The effect of the missing data on the last of `stages`. With `may_lack_any`, no selector is known to have all of its series.
+/// Returns how the missing data can affect the result of the last of `stages`, by passing each stage's effect
+/// on to the stages that read its metric. If `may_lack_any` is set, every selector may be missing series.
 fn effect_of(stages: &[Stage], has_gaps: bool, may_lack_any: bool) -> Effect {
     let mut effects: Vec<(&str, Effect)> = Vec::new();
     for Stage { query, .. } in stages {

@@ -1,4 +1,8 @@
 //! Finds the calls between nodes in spans, and fills the series of their edges.
+//!
+//! `find` first collects the answered calls, in which a request span has a parent, and remembers which
+//! service answers each kind of call. An unanswered call is then assigned to that service, so that calls to a
+//! service that is down stay on their usual edge.
 
 use super::Owners;
 use super::ids::{EdgeId, NodeId, OperationId, SpanId};
@@ -85,7 +89,8 @@ impl<'a> Finder<'_, 'a> {
         Some(Call { edge: self.add_edge(caller, callee, kind)?, client, server: Some(span) })
     }
 
-    /// A call without an answer goes to the service that answered calls like it, or else to its peer.
+    /// Returns the call for a `span` that no other span answers. It is assigned to the service that answered
+    /// similar calls, or else to the peer that it names.
     fn unanswered_call(&mut self, span: SpanId) -> Option<Call> {
         let usual = self.usual_servers.get(&self.likeness(span)).copied().flatten();
         let system = &mut *self.system;

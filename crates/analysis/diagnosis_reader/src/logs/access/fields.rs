@@ -67,6 +67,8 @@ struct Field {
     /// Its name in LogQL.
     label: String,
     value: String,
+    /// Whether the field comes from the line itself, not from structured metadata. A query needs a parser
+    /// stage to read such a field.
     is_in_line: bool,
 }
 
@@ -79,12 +81,15 @@ struct Parts<'f> {
     method: &'f str,
     route: Option<&'f Field>,
     path: Option<&'f Field>,
+    /// The upstream's name and its address. Either may be empty.
     upstream: [&'f str; 2],
     message: Option<&'f Field>,
     /// Whether the line has an absolute URL. Servers log paths, whereas clients log URLs.
     has_url: bool,
 }
 
+/// Returns the request that a log line describes, if any. If the fields describe none, the message field is
+/// tried as a plain-text access log line.
 pub fn parse(body: &[u8], metadata: LabelsRef<'_>) -> Option<AccessLine> {
     /// A cheap prefilter, because most lines do not describe a request.
     static SIGN: Expression = Expression::new(
@@ -126,6 +131,7 @@ fn label(parent: &str, key: &str) -> String {
     label
 }
 
+/// Flattens `value` into `fields`. Only strings and numbers are kept.
 fn add_json(fields: &mut Vec<Field>, name: String, value: Value, depth: usize) {
     match value {
         _ if fields.len() >= FIELDS_MAX || name.len() > NAME_BYTES_MAX => {}
@@ -158,7 +164,9 @@ fn add_pairs(fields: &mut Vec<Field>, mut rest: &str) {
     }
 }
 
-/// The words of `label` that matter, joined and in lower case, and whether it also has one of [`REQUEST_WORDS`].
+/// Normalises `label`: splits it at underscores and camel-case boundaries, drops the neutral words and the
+/// [`REQUEST_WORDS`], and joins the rest in lower case. The flag says whether there was a request word. For
+/// example, `res_statusCode` gives `("statuscode", true)`.
 fn essence(label: &str) -> (String, bool) {
     let mut spaced = String::with_capacity(label.len() + 4);
     let mut previous = '_';
@@ -174,7 +182,8 @@ fn essence(label: &str) -> (String, bool) {
     (others.concat(), !of_request.is_empty())
 }
 
-/// The value and the unit of a field whose name has the [`essence`] `name`, if it is a duration.
+/// Returns the value and the unit of a field, if it is a duration. `name` and `is_of_request` come from
+/// [`essence`]. The name must be a duration word with an optional unit, such as `latencyms`.
 fn duration(name: &str, is_of_request: bool, value: &str) -> Option<(f64, Unit)> {
     let name = name.trim_start_matches("grpc");
     let suffix = DURATION_WORDS.iter().find_map(|word| name.strip_prefix(word))?;
@@ -188,6 +197,7 @@ fn duration(name: &str, is_of_request: bool, value: &str) -> Option<(f64, Unit)>
 }
 
 impl<'f> Parts<'f> {
+    /// Assigns `field` to a role, judging by its normalised name and its value.
     fn add(&mut self, field: &'f Field) {
         let ((name, is_of_request), value) = (essence(&field.label), field.value.as_str());
         match name.as_str() {
@@ -207,6 +217,7 @@ impl<'f> Parts<'f> {
                 self.path = self.path.or(Some(field));
             }
             "url" | "uri" | "urlfull" if value.contains("://") => self.has_url = true,
+            // The name has only request words and neutral words, as `request` does.
             "" if is_of_request => self.add_request_line(field),
             "upstreamcluster" | "proxyupstreamname" | "upstreamname" | "backendname" | "backend" => {
                 self.upstream[0] = value;
@@ -230,7 +241,8 @@ impl<'f> Parts<'f> {
         }
     }
 
-    /// Returns `None` if the fields do not suffice for a request of this service.
+    /// Returns how certain it is that the fields describe a request that this service handled. Returns `None`
+    /// if they say too little, or describe a call that the service made.
     fn certainty(&self, body: &[u8]) -> Option<Certainty> {
         let has_status = self.status.is_some() || self.grpc_code.is_some();
         if !has_status && self.duration.is_none() {
@@ -258,6 +270,8 @@ impl<'f> Parts<'f> {
         }
     }
 
+    /// Builds the request from the parts, together with the `Layout` from which its LogQL queries are
+    /// written. `parser` is the stage that extracts the fields of the line.
     fn line(&self, fields: &[Field], parser: &str, body: &[u8]) -> Option<AccessLine> {
         let certainty = self.certainty(body)?;
         let (status, outcome, failures) = match (self.status, self.grpc_code) {

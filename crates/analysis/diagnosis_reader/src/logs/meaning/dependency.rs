@@ -1,5 +1,9 @@
 //! Finds the dependency that an error blames. The text must describe a connection failure or a server
-//! failure, and name a host or a product. Signs and markers are in lower case.
+//! failure, and name a host or a product. Markers and error texts are in lower case.
+//!
+//! `find` first rules out errors that are the client's own fault, and recognises DNS failures. It then
+//! extracts the address, and identifies the product by its port, its error texts, a marker in the text or a
+//! marker in the stack frames, in that order. For example, port 5432 means PostgreSQL.
 
 use crate::expression::{Expression, group};
 use diagnosis::observations::{Dependency, PeerKind};
@@ -16,7 +20,7 @@ struct Product {
     name: &'static str,
     kind: PeerKind,
     ports: &'static [u16],
-    /// Starts of words in the names and messages of its client libraries.
+    /// Word prefixes that identify its client libraries in error texts and stack frames.
     markers: &'static [&'static str],
     /// Error texts that are unique to this server or its clients.
     errors: &'static [&'static str],
@@ -134,7 +138,7 @@ const PRODUCTS: [Product; 9] = [
     },
 ];
 
-/// A name could not be resolved.
+/// Matches the errors of a failed DNS lookup.
 static UNRESOLVED: Expression = Expression::new(concat!(
     r"(?:no such|unknown|not resolve|not translate|no address)[a-z ]{0,20}host|host not found|name (?:resolution|or service|does not res)",
     r"|not be resolved \(|to resolve '|server misbehaving|servname|getaddrinfo|gaierror|tcp: lookup ",
@@ -144,7 +148,8 @@ static UNRESOLVED: Expression = Expression::new(concat!(
 static REMOTE_FAILURES: Expression =
     Expression::new("operationalerror|too many requests|no space left|certificate|handshake|sslerror");
 
-/// The client has run out of something that a connection needs, so the other end is not at fault.
+/// Matches errors in which the client has run out of something that a connection needs, so the other end is
+/// not at fault.
 static EXHAUSTED: Expression = Expression::new("are not enough|too many open files|emfile|cannot assign");
 
 /// Matches a status of 429 or 5xx next to a word that marks the number as an HTTP status.
@@ -211,6 +216,8 @@ pub fn find(exception: &Exception, text: &str) -> Option<Dependency> {
     // A proxy's line has the path of a request, in which any word may occur.
     let of_text = || marked(lower).filter(|_| !lower.contains("upstream: \""));
     let product = of_port().or(of_error).or_else(of_text).or_else(|| of_frames(exception));
+    // In `local->remote`, an ephemeral remote port means that the peer is a client of this service, not a
+    // dependency.
     let is_client = lower.contains("->") && port.is_some_and(|port| port >= CLIENT_PORT_MIN);
     (product.is_some() || !(host.is_empty() || is_client)).then(|| Dependency::Peer {
         kind: product.map_or(PeerKind::Service, |product| product.kind),
@@ -227,6 +234,8 @@ fn marked(lower: &str) -> Option<&'static Product> {
     PRODUCTS.iter().find(|product| product.markers.iter().any(has))
 }
 
+/// Identifies the product from the library frames at the top of each stack, up to the first application
+/// frame.
 fn of_frames(exception: &Exception) -> Option<&'static Product> {
     let stacks = exception.causes.iter().rev().map(|cause| &cause.frames).chain([&exception.frames]);
     let frames =
@@ -243,11 +252,13 @@ fn address(text: &str) -> Option<(String, Option<u16>)> {
     first_address(&ADDRESSES, &LINKS.replace_all(text, ""))
 }
 
+/// Returns the first plausible host that `expressions` capture in `text`, with its port if there is one.
 fn first_address(expressions: &[Expression], text: &str) -> Option<(String, Option<u16>)> {
     expressions.iter().flat_map(|one| one.all_captures(text.as_bytes())).find_map(|groups| {
         let (host, port) =
             (group(&groups, "host").trim_matches([' ', '.', '[', ']']), group(&groups, "port"));
-        // `db` is a word, but a host in `db:5432`, in a URL and in quotation marks.
+        // On its own, `db` is an ordinary word. It counts as a host in `db:5432`, in a URL, after `=` and in
+        // quotation marks.
         let is_delimited = groups.get(0)?.as_bytes().iter().any(|byte| b"/\"'=".contains(byte));
         let is_word = NO_HOSTS.contains(&host) && port.is_empty() && !is_delimited;
         let is_word = is_word || COUNTERS.contains(&host);

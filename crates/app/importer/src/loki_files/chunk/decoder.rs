@@ -146,7 +146,8 @@ impl<'a> Record<'a> {
         if !has_metadata {
             return Some(Self { time_ns, line, pair_count: 0, positions: &[] });
         }
-        // Loki never reads the length of the section, so nothing would have revealed a wrong one.
+        // The length of the metadata section is ignored. Loki never reads it either, so a wrong length would
+        // have gone unnoticed.
         let (_length, pair_count) = (varint::take(input)?, take_size(input)?);
         let start = *input;
         for _ in 0..pair_count.checked_mul(2)? {
@@ -155,7 +156,8 @@ impl<'a> Record<'a> {
         Some(Self { time_ns, line, pair_count, positions: &start[..start.len() - input.len()] })
     }
 
-    /// Skips pairs beyond the symbol table. Loki's compactor writes them when it deletes lines, and Loki still returns their lines.
+    /// Returns the symbol positions of each name and value. Pairs beyond the symbol table are skipped: Loki's
+    /// compactor writes them when it deletes lines, and Loki still returns their lines.
     fn pairs(&self, symbol_count: usize) -> impl Iterator<Item = (usize, usize)> {
         let mut rest = self.positions;
         std::iter::from_fn(move || Some((take_size(&mut rest)?, take_size(&mut rest)?)))
@@ -199,6 +201,8 @@ impl MetadataTable {
             .map(|(name, value)| (self.text(self.names[name] as usize), self.text(value)));
         out.extend(pairs.filter(|(_, value)| !value.is_empty()));
         if !out.is_sorted_by(|left, right| left.0 < right.0) {
+            // The sort is stable and `dedup_by_key` keeps the first entry, so reversing makes the last value
+            // win.
             out.reverse();
             out.sort_by_key(|(name, _)| *name);
             out.dedup_by_key(|(name, _)| *name);

@@ -1,4 +1,7 @@
-//! Files with the chunks of a block.
+//! Reads the chunk files of a Prometheus block.
+//!
+//! A chunk consists of the length of its data as a varint, one byte for the encoding, the data, and a 4-byte
+//! checksum of the encoding and the data.
 
 use crate::metric_files::bytes::Reader;
 use crate::metric_files::file::unreadable;
@@ -8,6 +11,7 @@ use std::os::unix::fs::FileExt as _;
 use std::path::{Path, PathBuf};
 use wire::prometheus::chunk::checksum;
 
+/// The magic number at the start of a chunk file.
 const FIRST_BYTES: u32 = 0x85bd_40dd;
 
 /// Number of bytes read at once. Reading ahead pays off, because chunks are requested in file order.
@@ -32,7 +36,8 @@ impl ChunkFiles {
         Ok(Self { paths, open: None, window: Vec::new(), start: 0 })
     }
 
-    /// Returns the encoding and data of the chunk at `reference`, which holds the file number and the offset in that file.
+    /// Returns the encoding and data of the chunk at `reference`. Its upper 32 bits are the file's index from
+    /// 0, and its lower 32 bits are the offset in that file.
     pub fn read(&mut self, reference: u64) -> Result<(u8, &[u8])> {
         let (number, position) = ((reference >> 32) as usize, reference & 0xffff_ffff);
         self.select(number)?;
@@ -54,6 +59,7 @@ impl ChunkFiles {
         Ok((content[0], &content[1..]))
     }
 
+    /// Opens the file with the index `number`, unless it is already open.
     fn select(&mut self, number: usize) -> Result<()> {
         if self.open.as_ref().is_some_and(|(open, _)| *open == number) {
             return Ok(());
@@ -71,7 +77,8 @@ impl ChunkFiles {
         Ok(())
     }
 
-    /// Bytes from `position` on: `wanted`, or fewer at the end of the file.
+    /// Returns `wanted` bytes from `position` on, or fewer at the end of the file. The window is refilled if
+    /// it lacks them.
     fn bytes(&mut self, position: u64, wanted: usize) -> Result<&[u8]> {
         let offset = position.checked_sub(self.start).map(|offset| offset as usize);
         let is_there = offset.is_some_and(|offset| offset + wanted <= self.window.len());

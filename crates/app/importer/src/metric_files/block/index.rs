@@ -1,4 +1,9 @@
-//! The index of a block. Only its symbols and series are read: the series are stored in the order of their chunks.
+//! Reads the index of a Prometheus block. Only its symbols and series are needed, because the series are
+//! stored in the order of their chunks.
+//!
+//! The table of contents at the end of the file has the offsets of six sections, of which the first two are
+//! the symbols and the series. A series entry is a varint length, the labels as pairs of symbol numbers, the
+//! chunk references, and a checksum.
 
 use crate::metric_files::bytes::Reader;
 use base::{Error, Result};
@@ -9,6 +14,7 @@ use std::os::unix::fs::FileExt as _;
 use std::path::Path;
 use wire::prometheus::chunk::checksum;
 
+/// The magic number at the start of an index.
 const FIRST_BYTES: u32 = 0xbaaa_d700;
 
 /// Length of the table of contents at the end of the file.
@@ -110,6 +116,8 @@ impl Index {
 }
 
 impl Symbols {
+    /// Reads the section at the offset `place`: a 4-byte length, the number of symbols, the symbols, and a
+    /// checksum.
     fn read(file: &File, place: u64, file_bytes: u64) -> Result<Self> {
         let unreadable =
             |error: std::io::Error| Error::corrupt("the symbols cannot be read").with_source(error);
@@ -151,6 +159,7 @@ impl SeriesCursor<'_> {
         if aligned + 5 > self.index.end {
             return Ok(None);
         }
+        // Reads the length of the entry, which is a varint.
         let (mut length, mut shift) = (0u64, 0);
         loop {
             let mut byte = [0];
@@ -206,6 +215,8 @@ fn chunk_references(reader: &mut Reader<'_>) -> Result<Vec<u64>> {
     let count = reader.count()?;
     let mut references = Vec::with_capacity(count);
     let mut last = 0i64;
+    // Each chunk has a start time, a duration and a reference. After the first chunk, the start time and the
+    // reference are deltas.
     for at in 0..count {
         if at == 0 {
             reader.signed_varint()?;

@@ -1,6 +1,8 @@
 //! Alloy's standard functions and operators, applied to values that are known before anything runs.
 //!
-//! Texts may hold variables of the environment as `${NAME}`, which are replaced when the agent starts. See [`super::placeholder`].
+//! Strings may hold environment variables as `${NAME}`, which are replaced when the agent starts. See
+//! [`super::placeholder`]. `call` first tries the functions that can keep these placeholders. For all others,
+//! the placeholders are replaced before the call.
 
 use super::placeholder;
 use base64::Engine as _;
@@ -47,7 +49,8 @@ fn of_unchanged_texts(name: &str, arguments: &[Value]) -> Option<Value> {
     })
 }
 
-/// Returns the first value that is not empty. If that is a variable, which may be unset, the next value becomes its default.
+/// Returns the first value that is not empty. If that is a variable, which may be unset, the next value
+/// becomes its default: `${A}` and `x` give `${A:-x}`.
 fn coalesced(values: &[Value]) -> Option<Value> {
     let is_empty = |value: &&Value| !crate::tree::is_empty(value);
     let mut rest = values.iter().filter(is_empty);
@@ -87,7 +90,8 @@ fn formatted(format: &str, values: &[Value]) -> Option<Value> {
     Some(placeholder::join(parts.iter().map(String::as_str)).into())
 }
 
-/// The text of one value. `options` are width and precision.
+/// Formats one value for the `printf` verb `verb`. `options` are the width and precision, such as `05` or
+/// `.2`.
 fn verb_text(verb: u8, options: &str, value: &Value) -> Option<String> {
     let text = match verb {
         b's' | b'v' => plain(value),
@@ -198,8 +202,8 @@ fn of_lists(name: &str, arguments: &[Value]) -> Option<Value> {
     }
 }
 
-/// Extends each object in `first` with the fields from the objects in `second` that have the same values for
-/// `keys`.
+/// Joins each object in `first` with each object in `second` that has the same values for `keys`. With
+/// `keeps_all`, objects in `first` without a match are kept too.
 fn combined(first: &[Value], second: &[Value], keys: &[Value], keeps_all: bool) -> Value {
     let is_same = |one: &Value, other: &Value| {
         keys.iter()
@@ -257,6 +261,8 @@ fn json_path(value: &Value, path: &str) -> Option<Vec<Value>> {
     Some(found.into_iter().cloned().collect())
 }
 
+/// Applies one step of a JSON path to `values`: `*`, an equality filter, an index or a name. Returns `None`
+/// for other syntax.
 fn next_values<'v>(values: &[&'v Value], step: &str) -> Option<Vec<&'v Value>> {
     let children = |value: &'v Value| -> Vec<&'v Value> {
         match value {

@@ -1,7 +1,11 @@
 //! Expands Alloy modules: components that a file declares, imports or repeats.
 //!
-//! Each use of such a component is replaced by its parts, with the name of the use as a prefix. For example, the part `loki.process "x"` of
-//! `logs "a"` becomes `loki.process.logs/a/x`. After expansion, a file has only Alloy's built-in components.
+//! Each use of such a component is replaced by its parts, with the name of the use as a prefix. For example,
+//! the part `loki.process "x"` of `logs "a"` becomes `loki.process.logs/a/x`. After expansion, a file has
+//! only Alloy's built-in components.
+//!
+//! `Modules::body` expands one list of blocks: `define` collects its imports and declarations, `apply`
+//! expands each use by calling `body` again, and `rewritten` updates the references in the remaining blocks.
 
 mod keys;
 
@@ -138,7 +142,8 @@ impl<'v> Modules<'v> {
                 own.push(block);
             }
         }
-        // One use of a module can refer to the exports of other uses.
+        // One use of a module can refer to the exports of other uses, so the uses are expanded in dependency
+        // order. `waiting` counts the unexpanded uses of each name.
         let mut waiting = HashMap::<String, usize>::new();
         uses.iter().for_each(|block| *waiting.entry(id(block)).or_default() += 1);
         while let (Some(first), Some(last)) = (uses.front(), uses.back()) {
@@ -199,7 +204,8 @@ impl<'v> Modules<'v> {
             }
         }
         let declared: Vec<&Block> = blocks.iter().filter(|block| block.name == "declare").collect();
-        // A definition can use earlier and later definitions, but not itself.
+        // A definition can use earlier and later definitions, but not itself. Each round adds one that uses
+        // none of the remaining ones.
         let mut known = scope.definitions.clone();
         let mut rest = declared;
         while !rest.is_empty() {
@@ -353,6 +359,7 @@ impl<'v> Modules<'v> {
         Values::new(&HashMap::new(), self.alloy_environment.hostname).value(expression)
     }
 
+    /// Returns a copy of `block` in which all expressions have been resolved in `scope`.
     fn rewritten(&mut self, block: &Block, scope: &Scope) -> Result<Block> {
         let attributes =
             block.attributes.iter().map(|(name, value)| Ok((name.clone(), self.replaced(value, scope)?)));
@@ -372,6 +379,7 @@ impl<'v> Modules<'v> {
         }
     }
 
+    /// Does the work of `replaced`, without counting towards `PARTS_MAX`.
     fn replaced_copy(&self, expression: &Expression, scope: &Scope) -> Expression {
         let all = |parts: &[Expression]| parts.iter().map(|part| self.replaced_copy(part, scope)).collect();
         match expression {
@@ -389,7 +397,8 @@ impl<'v> Modules<'v> {
 }
 
 impl Scope {
-    /// Resolves a path in this scope to an expression that is valid in the whole file.
+    /// Resolves a path in this scope to an expression that is valid in the whole file. A prefix of the path
+    /// may name a component or a value, and the rest then selects fields of it.
     fn find(&self, path: &str) -> Expression {
         if path == "module_path" {
             return Expression::Literal(self.folder.to_string_lossy().into());

@@ -1,4 +1,5 @@
-//! The routes of data between components.
+//! Follows the links along which Alloy components send data to each other: `forward_to` attributes and
+//! `output` blocks.
 
 use super::id;
 use super::syntax::{Block, Expression};
@@ -7,7 +8,8 @@ use super::{HELPERS, components};
 use model::{PerSignal, Signal};
 use std::collections::BTreeSet;
 
-/// Takes the names of the components to which `block` sends data.
+/// Returns the names of the components to which `block` sends each signal, and marks the keys that name them
+/// as handled.
 pub fn next(block: &Block, values: &Values<'_>) -> PerSignal<Vec<String>> {
     let (keys, name) = (values.keys(block), block.name.as_str());
     if name.starts_with("otelcol.") && !name.starts_with("otelcol.exporter.") {
@@ -40,8 +42,8 @@ fn all(block: &Block) -> impl Iterator<Item = &Expression> {
     Signal::ALL.into_iter().flat_map(move |signal| links(block, signal))
 }
 
-/// Returns the names of all sources and of the components that their data reaches. In a file without sources, the servers count
-/// as reached, because they get the sources of the command line.
+/// Returns the names of all sources and of the components that their data reaches. In a file without sources,
+/// the components that write to a server count as reached, because they get the sources of the command line.
 pub fn reached(blocks: &[Block], values: &Values<'_>) -> BTreeSet<String> {
     let mut named = BTreeSet::new();
     blocks.iter().flat_map(all).for_each(|receivers| add_names(receivers, values, &mut named));

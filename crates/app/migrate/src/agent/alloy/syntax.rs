@@ -1,4 +1,7 @@
-//! Syntax of Alloy's configuration: blocks with attributes, whose values are expressions.
+//! Parses Alloy's configuration syntax: blocks with attributes, whose values are expressions.
+//!
+//! `tokens` splits the text, and `Parser` reads the tokens by recursive descent. Operators and accesses
+//! become calls, so `a + b[0]` is a call of `+` with `a` and a call of `[]`.
 
 use anyhow::{Result, bail};
 use serde_json::{Number, Value};
@@ -164,7 +167,8 @@ fn tokens(text: &str) -> Result<Vec<(Token, usize)>> {
     Ok(found)
 }
 
-/// A text in double quotes, with the escapes of Go.
+/// Reads a string in double quotes, with Go-style escapes, from the start of `text`. Returns the token and
+/// its length in bytes.
 fn quoted(text: &str) -> Option<(Token, usize)> {
     let (mut value, mut chars) = (String::new(), text.char_indices().skip(1));
     while let Some((at, c)) = chars.next() {
@@ -269,7 +273,8 @@ impl Parser {
         self.operation(depth, 0)
     }
 
-    /// Parses a value and the following operators whose precedence is at least `rank`.
+    /// Parses a value and the following operators whose precedence is at least `rank` (precedence climbing).
+    /// The right operand takes only operators that bind more tightly, so equal ones associate to the left.
     fn operation(&mut self, depth: usize, rank: usize) -> Result<Expression> {
         if depth > DEPTH_MAX {
             bail!("{}: more than {DEPTH_MAX} values are nested", self.place());

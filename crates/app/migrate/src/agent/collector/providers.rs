@@ -1,4 +1,5 @@
-//! Values that a file of the Collector takes from elsewhere: `${env:NAME}`, `${NAME}`, `${file:PATH}` and `${yaml:TEXT}`.
+//! Resolves the references in an OpenTelemetry Collector file: `${env:NAME}`, `${NAME}`, `${file:PATH}` and
+//! `${yaml:TEXT}`.
 //!
 //! They are replaced before the translation, in one pass. `$$` is a dollar sign, and the value of a variable is never searched again.
 
@@ -65,11 +66,14 @@ impl<'e> Providers<'e> {
         }
     }
 
+    /// Replaces the references in `text`, which is the value of the key at the dotted `path`. If the whole
+    /// text is one reference (`is_alone`), the result may be a number, a boolean, a list or a section.
     fn text(&mut self, text: &str, path: &str, depth: usize) -> Result<Value> {
         let (mut done, mut rest) = (String::new(), text);
         while let Some((before, after)) = rest.split_once('$') {
             done += before;
             let Some((reference, after)) = reference(after) else {
+                // This `$` begins no reference. A file for printing keeps it escaped as `$$`.
                 done += if self.hides_values { "$$" } else { "$" };
                 rest = after.strip_prefix('$').unwrap_or(after);
                 continue;
@@ -108,6 +112,8 @@ impl<'e> Providers<'e> {
         Ok((done + rest).into())
     }
 
+    /// Returns the value of `NAME`, `NAME:-default` or `NAME:default`. An unset variable without a default is
+    /// empty.
     fn variable(&mut self, variable: &str) -> Result<String> {
         if variable.contains("${") {
             bail!(
@@ -187,7 +193,9 @@ fn is_text(path: &str) -> bool {
     path.contains(".headers.") || ENDINGS.iter().any(|ending| path.ends_with(ending))
 }
 
-/// Whether the translation needs a value. Such values are not secrets: component names, limits, switches and ports.
+/// Whether the translation needs the real value at `path`, even in a file for printing. Such values are not
+/// secrets: component names, limits, switches and ports. `ends_text` says that nothing follows the reference
+/// in its string.
 fn is_needed(path: &str, value: &str, ends_text: bool) -> bool {
     let is_address = !path.starts_with("exporters.")
         && [".endpoint", ".listen_address"].iter().any(|key| path.ends_with(key));

@@ -1,4 +1,8 @@
-//! Differences of the Collector's log receivers and of their operators, which Alloy has too.
+//! The ways in which the agent differs from the Collector's log receivers and their operators, which Alloy
+//! has too.
+//!
+//! Each row has a title, the original programs, the kinds of component that it concerns, and the text for the
+//! user. `when` narrows it to the components whose settings are affected.
 
 use super::{ALLOY_AND_COLLECTOR, Difference, Part};
 use base::unit::ByteSize;
@@ -136,7 +140,8 @@ pub const OPERATORS: &[Difference] = &[
     .minor(),
 ];
 
-/// Whether the records of `job` go straight to `client`, and that is an endpoint of Loki or Trefoil.
+/// Whether the records of `job` go straight to `client`, and the client's OTLP URL ends in `/otlp`, as those
+/// of Loki and Trefoil do.
 fn is_labelled(job: &Part, client: &Part) -> bool {
     let url = client.text("otlp_url");
     let name = if client.has("name") { client.text("name") } else { url };

@@ -1,4 +1,7 @@
-//! Differences in the log sources.
+//! The ways in which the agent's log sources differ from those of Promtail and Alloy.
+//!
+//! Each row has a title, the original programs, the kinds of component that it concerns, and the text for the
+//! user. `when` narrows it to the components whose settings are affected.
 
 use super::{ALLOY, Difference, PROMTAIL, PROMTAIL_AND_ALLOY, Part};
 use serde_json::Value;
@@ -163,7 +166,8 @@ fn paths(job: &Part) -> impl Iterator<Item = &str> {
     job.items("static_configs").iter().filter_map(|group| group["labels"]["__path__"].as_str())
 }
 
-/// Whether a stage removes `label` from all lines of `job`.
+/// Whether a stage removes `label` from all lines of `job`: a `labeldrop` that lists it, or a `labelallow`
+/// that does not.
 fn removes(job: &Part, label: &str) -> bool {
     let lists = |names: &Value| names.as_array().map(|names| names.iter().any(|name| name == label));
     let removes = |stage: &Value| {

@@ -119,14 +119,22 @@ pub const ROWS: &[Difference] = &[
 /// A relation between a stage and the others. A name is ambiguous if a label and an extracted value with that name may differ.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Flow {
+    /// The stage extracts a value under a name that a source label or an earlier stage has already set.
     OverwritesValue,
+    /// The stage's settings mention an ambiguous name.
     ReadsAmbiguousName,
-    /// This stage or a later one reads an ambiguous name.
+    /// This is a `match` stage, and a stage inside or after it reads an ambiguous name.
     PrecedesAmbiguousName,
+    /// An earlier stage sets the tenant.
     FollowsTenant,
 }
 
-/// The parts for `stages` and for those inside them. `labels` are the names of the source's labels.
+/// Returns a `Part` with its `Flow` for each of `stages`, including nested ones. `labels` are the names of
+/// the source's labels.
+///
+/// The stages are walked in order, while the names of the labels and of the extracted values are tracked. A
+/// name becomes ambiguous if a stage extracts a value under the name of a label, or sets a label from
+/// something other than the value of the same name.
 pub fn parts(place: &str, stages: &[Value], mut labels: BTreeSet<String>) -> Vec<Part> {
     let (stages, mut parts) = (flatten(stages), Vec::new());
     let (mut values, mut ambiguous) = (labels.clone(), BTreeSet::<String>::new());
@@ -183,6 +191,8 @@ fn calls(template: &str) -> bool {
     words.any(|word| matches!(word, "keys" | "values" | "urlParse"))
 }
 
+/// Whether a `drop` stage could behave differently when a source is missing. With one source, that needs
+/// conditions which accept an empty value. With several sources it is always possible.
 fn may_match_missing_source(keys: &Value) -> bool {
     let Ok(drop) = config::yaml::read::<DropStageConfig>(keys.clone()) else { return false };
     match drop.source.0.iter().flat_map(|names| names.split(',')).count() {

@@ -40,7 +40,8 @@ impl<'a> BitReader<'a> {
         Ok(value)
     }
 
-    /// The next `count` bits as a signed number.
+    /// Reads the next `count` bits as a signed number. Unlike in two's complement, a one followed by zeros is
+    /// positive: three bits cover -3 to 4.
     pub fn signed(&mut self, count: u32) -> Result<i64, WireError> {
         let value = self.bits(count)?;
         let is_negative = count < 64 && count > 0 && value > 1 << (count - 1);
@@ -69,7 +70,7 @@ impl<'a> BitReader<'a> {
         Ok(ones)
     }
 
-    /// Length of the next number of variable length.
+    /// Reads the prefix of a variable-length number, and returns the number of bits that follow.
     fn number_bits(&mut self) -> Result<u32, WireError> {
         Ok(NUMBER_BITS[self.ones(8)?])
     }
@@ -80,7 +81,7 @@ impl<'a> BitReader<'a> {
         self.signed(bits)
     }
 
-    /// A number of variable length that is not negative.
+    /// Reads an unsigned variable-length number.
     pub fn number(&mut self) -> Result<u64, WireError> {
         let bits = self.number_bits()?;
         self.bits(bits)

@@ -1,4 +1,13 @@
-//! The XOR encoding of float samples (Facebook's Gorilla): timestamps as delta-of-delta, and values as the bits that changed.
+//! The XOR encoding of float samples (Facebook's Gorilla): timestamps as delta-of-delta, and values as the
+//! bits that changed.
+//!
+//! A chunk starts with the number of samples (16 bits), the first timestamp and the first value in full. The
+//! second timestamp is a delta, and later ones are the change of that delta. Each later value is XORed with
+//! the previous one, and stored in one of three forms:
+//!
+//! - `0`: the value is unchanged.
+//! - `10`, and the bits within the previous window of changed bits.
+//! - `11`, a new window (5 bits for the leading zeros, 6 bits for the length), and the bits within it.
 
 use super::bits::{BitReader, BitWriter};
 use crate::error::WireError;
@@ -31,7 +40,8 @@ impl XorState {
         self.read_change(reader, has_window)
     }
 
-    /// Reads the bits that changed. They follow their position and length if `has_window`, and reuse the last ones otherwise.
+    /// Reads the bits that changed, and returns the new value. If `has_window`, a new position and length
+    /// precede the bits. Otherwise the previous position and length apply.
     pub fn read_change(&mut self, reader: &mut BitReader<'_>, has_window: bool) -> Result<f64, WireError> {
         if has_window {
             self.leading = reader.bits(5)? as u32;
@@ -124,7 +134,8 @@ fn put_time_change(writer: &mut BitWriter, change: i64) {
     writer.put(change as u64, TIME_BITS[ones]);
 }
 
-/// Writes the bits of a value that changed. `place` has the leading and trailing zeros of the last change.
+/// Writes `changed`, the XOR of a value with the previous value. `place` is the current window, as its
+/// numbers of leading and trailing zeros.
 fn put_value(writer: &mut BitWriter, changed: u64, place: &mut (u32, u32)) {
     if changed == 0 {
         return writer.put(0, 1);
@@ -138,6 +149,7 @@ fn put_value(writer: &mut BitWriter, changed: u64, place: &mut (u32, u32)) {
     let length = 64 - leading - trailing;
     writer.put(0b11, 2);
     writer.put(u64::from(leading), 5);
+    // A length of 64 does not fit into six bits, and is written as 0.
     writer.put(u64::from(length % 64), 6);
     writer.put(changed >> trailing, length);
 }

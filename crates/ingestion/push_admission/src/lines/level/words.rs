@@ -1,5 +1,6 @@
-//! Finds the level of a line by words in its text, whatever their case. The first word that stands alone counts, as in Loki:
-//! in `WARN retry after error 5` it is `warn`. Parts of paths and names, as in `/docs/error-codes`, are no such words.
+//! Finds the level of a line by the words in its text, ignoring case. The first level word that stands alone
+//! counts, as in Loki: `WARN retry after error 5` gives `warn`. Parts of paths and names, as in
+//! `/docs/error-codes`, do not count.
 //!
 //! Most bytes of a line belong to no such word. Blocks of bytes are therefore searched for [`BIGRAMS`] first, and words
 //! are compared only where one is found. The same pass finds each `=`, so that most lines need not be parsed as logfmt.
@@ -50,8 +51,9 @@ fn find_bigrams(first: &[u8; BLOCK], second: &[u8; BLOCK]) -> [u8; BLOCK] {
     found
 }
 
-/// Positions in [`WORDS`] of the words with the bigram that begins with `letter`, and the letters before the bigram in
-/// these words.
+/// For the bigram that begins with `letter`, returns the range in [`WORDS`] of the words that contain it, and
+/// the number of letters that precede it in these words. `SEVERE` shares the arm of `debug`: its bigram also
+/// begins with an `e` that is the second letter.
 fn words_with_bigram(letter: u8) -> (Range<usize>, usize) {
     match letter | 0x20 {
         b't' => (0..1, 0),
@@ -79,7 +81,7 @@ pub fn find_without_field(line: &[u8], fields: &LevelFields) -> Option<&'static 
 
 struct Search<'l> {
     line: &'l [u8],
-    /// Keys that end the search.
+    /// The logfmt keys that end the search when one of them is found before a `=`.
     fields: Option<&'l LevelFields>,
     /// Level of the first word.
     found: Option<&'static str>,
@@ -166,7 +168,8 @@ impl Search<'_> {
     }
 }
 
-/// Characters that join words to paths and names. A colon joins only what stands before it: `db:error`, but `error: no file`.
+/// Characters that join words into paths and names. A colon joins a word only to the text before it: `error`
+/// does not count in `db:error`, but does in `error: no file`.
 const JOINTS: &[u8] = b"/\\-@%#&+~$";
 
 /// Whether `line[start..end]` is a word and no part of a longer word, path or name.
@@ -189,7 +192,8 @@ fn stands_alone(line: &[u8], start: usize, end: usize) -> bool {
         }
 }
 
-/// Whether `text` begins with a space of Unicode, such as the no-break space, whose first byte would pass for a letter.
+/// Whether `text` begins with a Unicode space, such as the no-break space. `is_word_byte` would mistake its
+/// first byte for a letter.
 fn begins_with_space(text: &[u8]) -> bool {
     let first = text[..text.len().min(3)].utf8_chunks().next().and_then(|chunk| chunk.valid().chars().next());
     first.is_some_and(char::is_whitespace)

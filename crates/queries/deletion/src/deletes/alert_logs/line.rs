@@ -1,4 +1,6 @@
-//! Rewrites one line of an alert log.
+//! Rewrites one line of an alert log, to remove the values that a delete request covers. `find_labels` first
+//! collects the covered labels of the line. `erase_line` then replaces their values in the label sets, the
+//! group key and all free text.
 //!
 //! An alert history line is one alert with `labels` and `annotations`. A notification line has such objects in `alerts`, label sets in
 //! `ended`, and its group key in `group`. All other strings except the [`STATE_FIELDS`] are treated as free text, so a new field is erased
@@ -56,6 +58,7 @@ pub(super) enum Values<'a> {
 /// A rewrite of alert log lines. It is idempotent.
 #[derive(Clone, Copy)]
 pub(super) struct LineRewrite<'a> {
+    /// Whether the annotations that quote ingested data, `evidence` and `error_title`, are removed.
     pub(super) removes_quotes: bool,
     pub(super) values: Values<'a>,
 }
@@ -111,6 +114,8 @@ impl<'a> Eraser<'a> {
         self.labels = named.map(|(name, value)| (name.to_owned(), value.to_owned())).collect();
     }
 
+    /// Erases the values in `line`. If its labels or its group key change, a hash of the original is added,
+    /// unless an earlier rewrite has added one.
     fn erase_line(&mut self, line: &mut Map<String, Value>) {
         let hashed = [("labels", LABELS_HASH), ("group", GROUP_HASH)];
         let originals = hashed.map(|(field, _)| line.get(field).cloned());
@@ -256,6 +261,8 @@ struct KeyPair<'a> {
     place: Range<usize>,
 }
 
+/// Parses the `name="value"` pairs of a group key. For example, `{}/{severity="page"}:{user="7"}` has the
+/// pairs `severity` and `user`.
 fn key_pairs(key: &str) -> Vec<KeyPair<'_>> {
     let (mut pairs, mut name_start, mut value_start, mut is_escaped) = (Vec::new(), 0, None, false);
     for (at, character) in key.char_indices() {

@@ -14,7 +14,11 @@ const CANCELLED: &str = "/cancelled";
 /// Maximum number of cancellations that are remembered. The oldest are dropped first.
 const CANCELLATIONS_MAX: usize = 1000;
 
-/// Timestamps in Unix nanoseconds. Each key begins with a request id.
+/// Timestamps in Unix nanoseconds, under three kinds of key:
+///
+/// - `ID` holds the request's `received_until_ns`.
+/// - `ID/SIGNAL` holds its `created_ns`, and records that `has_kept_separation` is set.
+/// - `ID/cancelled` holds the time at which the request was cancelled.
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct RestoredTimes(BTreeMap<String, i64>);
 
@@ -61,6 +65,7 @@ impl DeleteRequests {
         parse(tenant, self.restored_times.read(tenant.as_str()).await?)
     }
 
+    /// Applies `edit` to the tenant's timestamps, and writes the document only if they changed.
     pub(super) async fn change_times(
         &self,
         tenant: &Tenant,

@@ -1,8 +1,12 @@
 //! Chooses from the index which stored runs to read.
 //!
-//! Blocks are sorted by stream, so even a moment of all streams would cost a page for each of them. A *probe* therefore reads one run
-//! of one stream, which lies in one page. All runs are lined up by slice of time and then by stream, and their rows are numbered. Each
-//! probe stands for a range of these numbers, and reads the run of one row in it.
+//! Blocks are sorted by stream, so reading even one instant of all streams would cost a page per stream. A
+//! *probe* therefore reads one run of one stream, which lies in one page.
+//!
+//! `numbered_runs` sorts all runs by time slice and then by stream, and numbers their rows consecutively.
+//! `Probes::choose` divides each slice's row numbers into equal ranges, one per probe. A probe picks one row
+//! of its range and reads the run that contains it. For example, if a probe represents rows 0 to 9,000 and
+//! its run has 300 rows, each line that it reads stands for 30.
 
 use super::Slices;
 use crate::volume::overlap;
@@ -47,7 +51,8 @@ struct NumberedRun {
     /// Position among the streams of the selection.
     stream: usize,
     range: TimeRange,
-    /// Numbers of its rows. The index gives fractions for a part of a run.
+    /// Its range in the consecutive numbering of rows. The bounds can be fractional, because the row count of
+    /// a clipped run is an estimate.
     rows: Range<f64>,
 }
 
@@ -87,10 +92,13 @@ impl Probes {
         let mut list: Vec<Probe> = Vec::new();
         for (slice, rows) in slice_rows.into_iter().enumerate() {
             let offset = (0.5 + slice as f64 * SLICE_SHIFT).fract();
+            // One probe, plus the slice's share of the rest. Rounding the cumulative shares keeps the total
+            // within `count`.
             let own = 1 + (rows.end * shared_per_row) as usize - (rows.start * shared_per_row) as usize;
             for at in 0..own {
                 let border = |at: usize| point(&rows, at as f64 / own as f64);
                 let probe = Probe::new(streams, &runs, border(at)..border(at + 1), offset)?;
+                // Consecutive probes that would read the same lines are merged.
                 match list.last_mut() {
                     Some(last) if (last.run, last.range) == (probe.run, probe.range) => {
                         last.rows.end = probe.rows.end;
@@ -103,8 +111,10 @@ impl Probes {
         Ok(Self { list, runs, _lease: lease })
     }
 
-    /// Time at which a line of `probe` counts. The lines are spread over all runs that the probe stands for, by their `fraction`, so that
-    /// counts over time follow the index and have no peak at each probe.
+    /// Returns the time at which a line of `probe` is counted. The lines are spread over all runs that the
+    /// probe represents, each according to its `fraction`, so that counts over time follow the index and have
+    /// no peak at each probe. A line that falls into a run that the probe read in full keeps its own
+    /// timestamp `ts_ns`.
     pub fn represented_time_ns(&self, probe: &Probe, ts_ns: i64, fraction: f64) -> i64 {
         let number = point(&probe.rows, fraction);
         let at = position_of(&self.runs, number);
@@ -145,6 +155,8 @@ impl Probe {
     }
 }
 
+/// Clips the runs of all `streams` to the sample's time range, sorts them, and numbers their rows
+/// consecutively from 0.
 fn numbered_runs(streams: &[Vec<StreamStats>], slices: Slices, run_count: usize) -> Vec<NumberedRun> {
     let (range, mut runs) = (slices.range, Vec::with_capacity(run_count));
     for (selection, streams) in streams.iter().enumerate() {
@@ -188,8 +200,8 @@ fn part_around(range: TimeRange, ts_ns: i64, fraction: f64) -> TimeRange {
     TimeRange::new(start_ns, start_ns.saturating_add(length_ns).min(range.end_ns))
 }
 
-/// Returns matchers that select only `own`. They require its labels, and exclude the additional labels of those `streams` that
-/// have all of its labels too.
+/// Returns matchers that select only the stream `own`. They require its labels. If another stream in
+/// `streams` has the same labels and more, the additional labels are required to be empty.
 fn matchers_of(own: &StreamStats, streams: &[StreamStats]) -> Result<Vec<Matcher>> {
     let own = &own.stream.labels;
     let all = streams.iter().map(|stats| &stats.stream.labels);

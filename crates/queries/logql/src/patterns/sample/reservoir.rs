@@ -1,7 +1,9 @@
 //! Keeps a bounded, stratified sample of the lines that are read.
 //!
-//! A stratum has the lines of one level in one part of the sample, so a flood of debug lines leaves room for rare errors. Each stratum
-//! keeps the lines with the least hashes, which makes the result independent of the order of reading.
+//! A stratum holds the lines of one log level in one part of the sample (a time slice or a probe), so a flood
+//! of debug lines leaves room for rare errors. Each stratum keeps the lines with the smallest hashes, which
+//! makes the result independent of the order of reading. `Reservoir::take` then weights the lines: if a
+//! stratum saw 1,000 lines and kept 50, each has the weight 20.
 
 use super::{Sample, SampledLine};
 use crate::patterns::LINE_BYTES_MAX;
@@ -14,7 +16,7 @@ use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 /// Log levels that get their own stratum. Clients can send any level name, so all other levels share one stratum.
 const LEVELS: [&str; 7] = ["trace", "debug", "info", "warn", "error", "critical", "fatal"];
 
-/// A part of the sample, and a position in [`LEVELS`].
+/// The index of a part of the sample, and an index into [`LEVELS`], which is `None` for all other levels.
 type StratumKey = (usize, Option<usize>);
 
 /// Lines by stratum, with the lease on their memory.
@@ -33,6 +35,7 @@ pub struct Reservoir {
 struct Stratum {
     /// Number of lines that were offered.
     seen: u64,
+    /// The kept lines, in a max-heap, so that the line with the greatest hash is evicted first.
     lines: BinaryHeap<KeptLine>,
 }
 
@@ -112,7 +115,8 @@ impl Reservoir {
         self.lease.resize(self.held_bytes)
     }
 
-    /// Takes a line from each of the largest strata if the reservoir is too full.
+    /// Counts an added line. If the reservoir now overflows, evicts one line from each of the largest strata,
+    /// and lowers the limit per stratum to their new size.
     fn count_new_line(&mut self) {
         self.lines += 1;
         if self.lines <= self.lines_max {
@@ -130,8 +134,9 @@ impl Reservoir {
         }
     }
 
-    /// Takes the lines out, weighted by the lines that their stratum has seen. `adjust` gets each one with its part and a
-    /// random fraction. The fractions of a stratum are spread evenly from 0 to 1.
+    /// Empties the reservoir into a sample. Each line's weight is the number of lines that its stratum saw,
+    /// divided by the number that it kept. `adjust` is called with each line's part, a random fraction and
+    /// the line. The fractions of a stratum are spread evenly from 0 to 1.
     pub fn take(&mut self, adjust: impl Fn(usize, f64, &mut SampledLine)) -> Result<Sample> {
         let (mut kept, mut is_complete) = (Vec::with_capacity(self.lines), true);
         for ((part, _), stratum) in std::mem::take(&mut self.strata) {
@@ -140,7 +145,7 @@ impl Reservoir {
             for (rank, KeptLine { hash, mut line }) in stratum.lines.into_sorted_vec().into_iter().enumerate()
             {
                 line.weight = stratum.seen as f64 / count;
-                // The least hashes are kept, so only their lower bits are random.
+                // Only the smallest hashes are kept, so only their low bits are still random.
                 let offset = f64::from(hash as u16) / f64::from(1 << u16::BITS);
                 adjust(part, (rank as f64 + offset) / count, &mut line);
                 kept.push(KeptLine { hash, line });
@@ -184,7 +189,7 @@ fn sampled_line(run: &Run, row: RowRef<'_>, level: Option<usize>) -> SampledLine
     }
 }
 
-/// Bytes of a line in a heap that is half full.
+/// Estimates the memory of a kept line, assuming that its heap is half full.
 fn held_bytes(line: &SampledLine) -> u64 {
     (2 * size_of::<KeptLine>() + line.level.len() + line.text.len()) as u64
 }

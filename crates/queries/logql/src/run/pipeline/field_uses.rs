@@ -1,5 +1,10 @@
-//! Finds the fields whose exact values a pipeline does not need: fields that only filters test, and the field that only `unwrap` reads. The
-//! store can then return fewer distinct lines, and the pipeline runs once per distinct line.
+//! Finds the fields whose exact values a pipeline does not need: fields that only filters test, and the field
+//! that only `unwrap` reads. The store can then return fewer distinct lines, and the pipeline runs once per
+//! distinct line.
+//!
+//! `LabelUses::new` collects everything that reads labels, and `LabelUses::use_of` classifies each field. For
+//! example, in `sum(count_over_time({app="a"} | json | status >= 500 [1m]))`, all that matters about `status`
+//! is whether it passes the filter, so `tested_field` gives the store a function that computes this outcome.
 
 use super::stage::{CompiledStage, Condition, Operator};
 use super::unwrap::SampleExtractor;
@@ -17,7 +22,7 @@ const CONDITIONS_MAX: usize = u8::BITS as usize;
 struct LabelUses<'a> {
     /// Conditions on single labels.
     conditions: Vec<&'a Condition>,
-    /// Conditions that each passing line meets.
+    /// Conditions that every line must meet to pass the pipeline.
     required: Vec<&'a Condition>,
     /// Labels whose values are needed as they are.
     exact: Vec<&'a str>,
@@ -46,7 +51,8 @@ pub(super) fn with_uses(
 ) -> FieldProjection {
     let Some(uses) = LabelUses::new(stages, extractor, series_labels) else { return fields };
     let has_keys = fields.format.has_keys();
-    // Without keys, the store may take any capture for the number, so no stage may read the others.
+    // In a format without keys, the store may treat any capture as the number, so no other stage may read the
+    // captures.
     let is_parser_alone = stages.len() == 1 && uses.conditions.is_empty();
     let may_be_logfmt = fields.format != LineFormat::Json;
     for (at, field) in fields.names.iter().enumerate() {
@@ -131,7 +137,8 @@ impl<'a> LabelUses<'a> {
         }
     }
 
-    /// The numbers with which `field` can pass all filters; see [`Comparisons::required`].
+    /// Returns the range in which the number in `field` must lie to pass all filters; see
+    /// [`Comparisons::required`].
     fn required_range(&self, field: &str) -> Option<RangeInclusive<f64>> {
         // Parsers and queries over several tenants rename labels, so a label with such a name can exist without the field.
         if self.labels.is_some() || field.ends_with(EXTRACTED_SUFFIX) || field.ends_with("__") {
@@ -152,6 +159,8 @@ impl<'a> LabelUses<'a> {
     }
 }
 
+/// Builds the store's test for the field `name`. Its outcome has one bit per condition, or is `None` if the
+/// exact value is needed.
 fn tested_field(
     name: &str,
     conditions: Vec<Condition>,
@@ -163,7 +172,7 @@ fn tested_field(
         Vec::from_iter(tests.chain(required.iter().map(|range| format!("in {range:?}")))).join(", ");
     let comparisons = common_comparisons(&conditions, required);
     let outcome = move |value: &str| {
-        // Parsers change or skip such values, so the label would be another text.
+        // Parsers change or skip such values, so the label's text could differ from `value`.
         let is_special =
             |c: char| matches!(c, '\\' | char::REPLACEMENT_CHARACTER) || (may_be_logfmt && c == '=');
         if value.is_empty() || value.contains(is_special) {

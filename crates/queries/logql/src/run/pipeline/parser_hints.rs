@@ -1,8 +1,9 @@
 //! Hints for parsers: which labels the rest of the query needs.
 //!
-//! Hints save time, and they also decide which lines have errors. A parser that has found all needed labels
-//! does not see what is wrong with the rest of the line, and the first label that fails a filter ends the
-//! line. So they follow Loki's rules, unless a filter would test a value that it must not see.
+//! Hints save time, but they also decide which lines have errors. A parser that has found all needed labels
+//! stops, and misses any syntax error in the rest of the line. It also stops at the first label that fails a
+//! filter. Hints therefore follow Loki's rules, except where a filter would then test a value that it must
+//! not see.
 
 use super::labels::{Name, OwnedName};
 use super::row::Row;
@@ -112,7 +113,8 @@ impl ParserHints {
         !self.needed.is_empty() && self.needed.iter().all(|name| row.was_extracted(name.get()))
     }
 
-    /// Whether a parser should make a label of this name. The first parser that finds a name keeps it.
+    /// Whether a parser should extract the label `name`. If several parsers find the same name, the first one
+    /// wins.
     pub(super) fn needs(&self, row: &Row<'_>, name: Name<'_>) -> bool {
         !row.was_extracted(name)
             && (self.needed.is_empty() || self.needed.iter().any(|needed| needed.get() == name))
@@ -129,14 +131,14 @@ impl ParserHints {
     }
 }
 
-/// Adds the labels of errors to `names`.
+/// Appends the error labels, such as `__error__`, to `names`.
 pub(super) fn with_error_labels(mut names: Vec<String>) -> Vec<String> {
     names.extend([ERROR_LABEL, ERROR_DETAILS_LABEL, PRESERVE_ERROR_LABEL].map(str::to_owned));
     names
 }
 
-/// Names of the fields that can become labels of these `names`, without repeats. A field `x` becomes
-/// `x_extracted` if the stream has a label `x`, which a parser knows only once it has found the field.
+/// Returns the names of the fields that can become the labels `names`, without duplicates. `x_extracted`
+/// yields both itself and `x`, because a field `x` is renamed to `x_extracted` if the stream has a label `x`.
 pub(super) fn with_unsuffixed<'a>(names: impl IntoIterator<Item = &'a str>) -> Vec<String> {
     let mut fields: Vec<String> = Vec::new();
     for name in names {

@@ -25,8 +25,8 @@ pub struct QuantileEstimate {
     pub forced_monotonicity: bool,
 }
 
-/// Sorts buckets, adds those with the same bound, and raises counts that are less than the count before. Returns
-/// whether a count was raised by more than a rounding error.
+/// Sorts the buckets, merges those with the same bound, and raises each count that is less than the preceding
+/// one. Returns whether a count was raised by more than a rounding error.
 fn ensure_monotonicity(buckets: &mut Vec<CumulativeBucket>) -> bool {
     buckets.sort_by(|a, b| a.upper.total_cmp(&b.upper));
     buckets.dedup_by(|next, first| {
@@ -65,7 +65,9 @@ fn almost_equal(a: f64, b: f64) -> bool {
     difference / sum.min(f64::MAX) < SMALL_DELTA
 }
 
-/// Estimates the `q` quantile of a classic histogram by linear interpolation within a bucket.
+/// Estimates the `q` quantile of a classic histogram by linear interpolation within a bucket. For example,
+/// with 50 observations up to 1 and all 100 up to 2, the 0.75 quantile is 1.5. A quantile in the `+Inf`
+/// bucket is reported as the highest finite bound.
 pub fn quantile(q: f64, mut buckets: Vec<CumulativeBucket>) -> QuantileEstimate {
     let estimate = |value| QuantileEstimate { value, forced_monotonicity: false };
     if let Some(value) = out_of_range_quantile(q) {
@@ -117,6 +119,7 @@ pub fn fraction(lower: f64, upper: f64, mut buckets: Vec<CumulativeBucket>) -> f
     if lower >= upper {
         return 0.0;
     }
+    // Convert the cumulative buckets to disjoint ones. The first begins at 0 if its upper bound is positive.
     let first_is_positive = buckets.first().is_some_and(|bucket| bucket.upper > 0.0);
     let mut start = if first_is_positive { 0.0 } else { f64::NEG_INFINITY };
     let mut count_before = 0.0;
@@ -167,8 +170,8 @@ pub fn native_quantile(q: f64, histogram: &Histogram) -> f64 {
         return f64::NAN;
     }
     let buckets = buckets_with_sided_zero(histogram);
-    // Observations of NaN are counted but are in no bucket. If there are any, counting must begin at the smallest
-    // bucket.
+    // Count from the nearer end of the distribution. NaN observations are counted but are in no bucket, so if
+    // there may be any, counting must begin at the smallest bucket.
     let forward = histogram.sum.is_nan() || q < 0.5;
     let mut rank = if forward { q * histogram.count } else { (1.0 - q) * histogram.count };
     let filled = buckets.iter().filter(|bucket| bucket.count != 0.0);
@@ -193,9 +196,11 @@ pub fn native_quantile(q: f64, histogram: &Histogram) -> f64 {
     }
     let bucket = &with_finite_lower_bound(histogram, bucket);
     count = count.min(histogram.count);
+    // The buckets hold fewer observations than the rank.
     if count < rank {
         return if histogram.sum.is_nan() { f64::NAN } else { bucket.upper };
     }
+    // Convert to the rank within the bucket, counted from its lower bound.
     rank = if forward { rank - (count - bucket.count) } else { count - rank };
     let fraction = rank / bucket.count;
     if histogram.is_custom() || (bucket.lower <= 0.0 && bucket.upper >= 0.0) {

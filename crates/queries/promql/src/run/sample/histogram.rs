@@ -144,8 +144,9 @@ impl Histogram {
         }
     }
 
-    /// Returns the histogram as Prometheus reads it. Resets are only seen (`sees_resets`) by functions that need no buckets, such
-    /// as `histogram_count`. For others it is unknown whether the counter was reset.
+    /// Returns the histogram with the reset hint that Prometheus would see when reading it. Only functions
+    /// that need no buckets, such as `histogram_count`, see resets, and they pass `sees_resets`. For all
+    /// others, a `Reset` hint becomes `Unknown`.
     #[must_use]
     pub fn as_stored(self: &Arc<Self>, sees_resets: bool) -> Arc<Self> {
         if self.hint == ResetHint::Reset && !sees_resets { self.without_reset_hint() } else { self.clone() }
@@ -259,6 +260,8 @@ impl Histogram {
             let (a, b) = (self.with_bounds(&common), before.with_bounds(&common));
             return has_decrease(&b.positive, &a.positive);
         }
+        // A finer schema or a narrower zero bucket counts as a reset. Otherwise `before` is converted to this
+        // layout and compared.
         if self.schema > before.schema || self.zero_threshold < before.zero_threshold {
             return true;
         }
@@ -326,7 +329,8 @@ fn exponential_bound(schema: i32, index: i32) -> f64 {
     if bound.is_infinite() && exponent <= 1024.0 { f64::MAX } else { bound }
 }
 
-/// Converts spans of consecutive buckets to buckets with indices.
+/// Converts spans of consecutive buckets to buckets with indices. A span is an offset from the end of the
+/// previous span and a length, so `[(1, 2), (3, 1)]` covers the indices 1, 2 and 6.
 fn expand_spans(stored: &StoredBuckets) -> Buckets {
     let mut buckets = Vec::with_capacity(stored.counts.len());
     let mut counts = stored.counts.iter();

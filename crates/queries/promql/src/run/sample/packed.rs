@@ -1,4 +1,4 @@
-//! Floats of a series in little memory, while they wait for the evaluation of a query.
+//! Compact storage for the floats of a series while they wait to be evaluated.
 //!
 //! Scraped samples are evenly spaced, and most values are small integers, so a packed sample takes two to eight bytes instead of sixteen.
 //! This matters because a query holds thousands of series but evaluates one at a time. Floats that the store returns in its own encoding
@@ -154,6 +154,7 @@ impl FloatColumns {
 }
 
 impl Times {
+    /// Chooses the smallest representation. Returns `None` if `ts_ns` is empty or not strictly increasing.
     fn new(ts_ns: &[i64]) -> Option<Self> {
         let first_ns = *ts_ns.first()?;
         let step_ns = ts_ns.get(1).map_or(0, |second_ns| second_ns.wrapping_sub(first_ns));
@@ -200,6 +201,8 @@ impl Times {
 }
 
 impl Values {
+    /// Stores the values as 16-bit or 32-bit offsets from their minimum, if that restores each of them bit
+    /// for bit. For example, 1000, 1003 and 1010 become 0, 3 and 10.
     fn new(values: &[f64]) -> Self {
         /// Adding 2^52 to a smaller integer puts that integer into the low bits of the float. Unlike a cast, this can be vectorized.
         const SHIFT: f64 = (1u64 << 52) as f64;
@@ -211,6 +214,8 @@ impl Values {
             .fold([f64::INFINITY; 4], |least, four| std::array::from_fn(|at| less(least[at], &four[at])));
         let least = lanes.iter().chain(rest).fold(f64::INFINITY, less);
         let distance = |value: &f64| (value - least + SHIFT).to_bits() ^ SHIFT.to_bits();
+        // `distance_bits` is the OR of all offsets, which gives their width. `lost_bits` is non-zero if any
+        // value does not survive the round trip.
         let (distance_bits, lost_bits) = values.iter().fold((0, 0), |(distance_bits, lost_bits), value| {
             let restored = least + (value - least + SHIFT - SHIFT);
             (distance_bits | distance(value), lost_bits | (restored.to_bits() ^ value.to_bits()))

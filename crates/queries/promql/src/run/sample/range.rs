@@ -136,7 +136,8 @@ pub fn newest(window: Window<'_>) -> Option<(i64, Value)> {
     [float, histogram].into_iter().flatten().max_by_key(|sample| sample.0)
 }
 
-/// Unix nanoseconds of the largest float, or of the smallest if `smallest`. Of equal floats the newest counts.
+/// Returns the timestamp of the largest float, or of the smallest if `smallest` is set. On a tie, the newest
+/// sample wins.
 pub fn time_of_extreme(window: Window<'_>, smallest: bool) -> Option<i64> {
     let mut extreme: Option<&(i64, f64)> = None;
     for sample in window.floats {

@@ -8,7 +8,8 @@ use std::ops::Range;
 
 /// Integers below this limit may be counted in a table.
 const TABLE_LEN_MAX: usize = 1 << 16;
-/// A table grows only to this many entries for each value that moves into it.
+/// The table is enlarged only if it would then have at most this many entries for each list entry that moves
+/// into it.
 const ENTRIES_PER_VALUE_MAX: usize = 8;
 /// A list of other values is compacted only when it has at least this many entries.
 const COMPACT_LEN_MIN: usize = 1024;
@@ -120,6 +121,7 @@ impl PaneValueCounts {
         }
     }
 
+    /// Applies `change` to the counts of `pane`, creating the pane if needed, and updates `held_bytes`.
     fn change(&mut self, pane: u64, change: impl FnOnce(&mut ValueCounts)) {
         // Rows mostly arrive in time order, so the pane is mostly the last one or a new one after it.
         let at = match self.panes.last() {

@@ -11,7 +11,7 @@ use base::{Error, Result};
 pub fn scan(text: &str) -> Result<usize> {
     let is_binary = text.starts_with("0b") || text.starts_with("0B");
     if is_binary && !text[2..].starts_with(['0', '1']) {
-        // `0B` is neither a binary number, as in Go, nor a size of zero bytes.
+        // `0b` without a binary digit is rejected, so `0B` cannot be used as a size of zero bytes.
         return Err(Error::invalid("decimal literal has no digits"));
     }
     let mut number = Number { text, at: 0, base: Base::Decimal, digits: false, bad_digit: None };
@@ -35,6 +35,7 @@ pub fn scan(text: &str) -> Result<usize> {
     if fraction && !exponent && number.base == Base::Hexadecimal {
         return Err(Error::invalid("hexadecimal mantissa requires a 'p' exponent"));
     }
+    // `09` is an invalid octal integer, but `09.5` and `09e1` are valid decimal floats.
     if let Some(digit) = number.bad_digit.filter(|_| !fraction && !exponent) {
         return Err(Error::invalid(format!("invalid digit {digit:?} in {}", number.base.name())));
     }

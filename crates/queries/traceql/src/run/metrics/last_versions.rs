@@ -1,7 +1,11 @@
-//! Reads the spans that fulfil a condition on single spans, each in its last version.
+//! Reads the latest version of each span that satisfies a per-span condition.
 //!
-//! A span may be stored in several versions, and only the last one counts. Within one run, versions are adjacent. In time ranges where
-//! several runs may hold versions of a span, the spans are set aside until all runs of their time slice have been read.
+//! A span that was sent several times is stored in several versions, and only the last one counts, even if an
+//! earlier one passes the condition and the last does not. For each time slice, `version_prefilters`
+//! therefore first widens the selection to all versions. `read_slice` then splits each run in two. *Own*
+//! spans cannot have a version with the same start in another run, so `add_own_spans` handles them at once.
+//! *Shared* spans are set aside until the whole slice has been read, and `add_shared_spans` then picks the
+//! version that arrived last. A `VersionFinder` detects versions whose start times differ.
 
 use super::version_finder::{RunVersions, VersionFinder};
 use crate::run::NoteLevel;
@@ -30,8 +34,8 @@ const CONCURRENT_JOBS: usize = 8;
 const JOB_BYTES_MAX: u64 = 4 << 20;
 const JOB_BYTES_PARTS: u64 = 32;
 
-/// If more than one span in this many passes a prefilter, all spans are read, because searching them by their times would take
-/// longer.
+/// If more than one span in this many passes a prefilter, all spans are read, because selecting the passing
+/// ones by their start times would take longer.
 const SELECTIVE_ONE_IN: u64 = 16;
 
 /// Length of a time slice.
@@ -63,12 +67,12 @@ struct SliceReading<'a> {
     runs: PrefilteredRuns,
     versions: &'a mut VersionFinder,
     shared: Vec<SharedSpans>,
-    /// Addresses of the trace ids of the pages in `shared`.
+    /// Identifies the pages that `shared` keeps alive, by the address of each page's trace id dictionary.
     held_pages: HashSet<usize>,
 }
 
-/// Adds the spans in `range` that fulfil `condition` to `sink`, and passes its parts to `merge`. Returns the reason if outdated versions
-/// may be among them.
+/// Adds the spans in `range` that satisfy `condition` to `sink`, and passes each partial result to `merge`.
+/// If outdated versions may have been included, returns a message that says why.
 ///
 /// # Errors
 /// Errors of the store and of `merge`; [`base::ErrorKind::Limit`] beyond the memory of the query.
@@ -197,6 +201,8 @@ pub(in crate::run) async fn version_prefilters(
         return Ok((prefilters, lease));
     }
     let mut predicates = Vec::new();
+    // If every prefilter is selective and some have predicates, a first read collects the start times of the
+    // passing spans.
     if prefilters.iter().all(|prefilter| !prefilter.predicates.is_empty() || !prefilter.matchers.is_empty())
         && prefilters.iter().any(|prefilter| !prefilter.predicates.is_empty())
     {
@@ -218,6 +224,7 @@ pub(in crate::run) async fn version_prefilters(
             lease.shrink(lease.bytes());
         }
     }
+    // Keep each distinct list of matchers. An empty list selects all streams and makes the others redundant.
     let mut streams: Vec<Vec<Matcher>> = Vec::new();
     for Prefilter { matchers, .. } in prefilters {
         if !streams.contains(&matchers) {
@@ -249,8 +256,8 @@ fn shared_rows(run: &SpanRun) -> Range<usize> {
     all.start + start..all.start + end.max(start)
 }
 
-/// Spans of the [`shared_rows`] of `run`, without those that are `replaced`. They are copied, because they are held until all runs of
-/// the slice were read.
+/// Returns the spans in the [`shared_rows`] of `run`, except the `replaced` ones. They are copied, because
+/// they are held until all runs of the slice have been read.
 fn shared_part(run: &SpanRun, replaced: &HashSet<usize>) -> Option<SpanRun> {
     let rows = Some(shared_rows(run)).filter(|rows| !rows.is_empty())?;
     let rows: Vec<u32> = rows.filter(|row| !replaced.contains(row)).map(|row| row as u32).collect();
@@ -287,8 +294,8 @@ fn add_own_spans<S: SpanSink>(
     }
 }
 
-/// Rows of `run` that a later row replaces as a newer version. Versions have the same start and are in the order of their
-/// arrival.
+/// Returns the rows of `run` that a later row supersedes. Versions of a span have the same start time, and
+/// are stored in order of arrival.
 fn earlier_versions(run: &SpanRun) -> HashSet<usize> {
     let (columns, mut earlier) = (&run.spans.columns, HashSet::new());
     if run.spans.starts_ns().array_windows().all(|[start_ns, next_ns]| start_ns != next_ns) {
@@ -318,6 +325,8 @@ fn add_shared_spans<S: SpanSink>(
     shared: &[SharedSpans],
     out: &mut S::Part,
 ) {
+    // An identity is the stream labels, start, trace id, span id and kind. It maps to the latest version's
+    // arrival, index in `shared` and row.
     type Identity<'a> = (&'a [u8], i64, TraceId, SpanId, u8);
     let mut last: HashMap<Identity<'_>, (u64, usize, usize)> = HashMap::new();
     for (at, (run, _)) in shared.iter().enumerate() {

@@ -10,7 +10,7 @@ use hashbrown::{DefaultHashBuilder, HashSet, HashTable};
 use model::span::VERSION_DISTANCE_NS;
 use std::hash::BuildHasher as _;
 
-/// Number of remembered spans at which the spans that are too far away in time are forgotten.
+/// Minimum table size at which spans that are too far away in time are forgotten.
 const FORGETTING_LEN_MIN: usize = 4096;
 
 /// Estimated memory of a remembered span.
@@ -20,11 +20,12 @@ const SPAN_BYTES: u64 = 32;
 /// runs.
 const HELD_BYTES_MAX: u64 = 16 << 20;
 
-/// Identity and start of a span. The identity is a seeded hash of stream, trace id, span id and kind, which takes a quarter of
-/// their memory. Client and server of a call may share an id.
+/// The identity and the start time of a span. The identity is a seeded hash of the stream, trace id, span id
+/// and kind, which takes a quarter of the memory of those fields. The kind is included because the client and
+/// server spans of a call may share an id.
 type KnownSpan = (u64, i64);
 
-/// The newest versions of the spans that were read last.
+/// Remembers the newest version of each recently read span.
 pub struct NewerVersions {
     spans: HashTable<KnownSpan>,
     /// Some spans are forgotten once this many are remembered.
@@ -32,7 +33,7 @@ pub struct NewerVersions {
     hasher: DefaultHashBuilder,
     lease: Lease,
     held_bytes_max: u64,
-    /// Whether spans were forgotten early.
+    /// Whether spans were forgotten early for lack of memory, so that some versions may have gone undetected.
     pub has_gaps: bool,
 }
 
@@ -58,7 +59,8 @@ impl NewerVersions {
             let (entry, start_ns) =
                 (self.spans.entry(identity, |known| known.0 == identity, |known| known.0), span.start_ns());
             let (_, newer_ns) = entry.or_insert((identity, start_ns)).into_mut();
-            // Versions with the same start are told apart by their arrival.
+            // Versions with the same start time are skipped here, because their arrival order decides between
+            // them.
             if (1..=VERSION_DISTANCE_NS as u64).contains(&newer_ns.abs_diff(start_ns)) {
                 replaced.insert(span.row());
             } else {
@@ -66,7 +68,7 @@ impl NewerVersions {
             }
         }
         let held_bytes = self.spans.len() as u64 * SPAN_BYTES;
-        // Counting such a span twice is better than no answer.
+        // Out of memory: forget all spans. Counting a resent span twice is better than failing the query.
         if held_bytes > self.held_bytes_max || self.lease.resize(held_bytes).is_err() {
             (self.spans, self.forgetting_len, self.has_gaps) = (HashTable::new(), 0, true);
             self.lease.shrink(self.lease.bytes());
@@ -74,7 +76,8 @@ impl NewerVersions {
         replaced
     }
 
-    /// If many spans are remembered, forgets those that can have no more versions. All remaining spans start at `bound_ns` or earlier.
+    /// If many spans are remembered, forgets those for which no further version can arrive. All spans that
+    /// are still to be read start at `bound_ns` or earlier.
     pub fn advance(&mut self, bound_ns: i64) {
         if self.spans.len() < self.forgetting_len.max(FORGETTING_LEN_MIN) {
             return;

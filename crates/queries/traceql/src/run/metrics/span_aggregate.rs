@@ -1,5 +1,11 @@
-//! Aggregate functions over spans, such as `rate() by(…)`: which spans count, the labels of their series, and the
-//! values of the series over windows.
+//! Aggregate functions over spans, such as `rate() by(…)`: which spans count, the labels of their series, and
+//! the values of the series over windows.
+//!
+//! Each span is assigned to a series and a pane, and added to a `PartialSeries`. `SpanAggregate::series`
+//! later evaluates the windows. `add_trace` is the general path, for queries that need whole traces.
+//! `add_run`, `count_run` and `add_range` are successively faster paths for conditions on single spans. They
+//! avoid evaluating `by(…)` for every span by caching the series number per `Decisive` part: the span's
+//! origin (resource and scope), or its form (name, kind and status).
 
 use super::partial_series::{PartialSeries, SpanCount};
 use super::{BUCKET_LABEL, QUANTILE_LABEL};
@@ -112,6 +118,8 @@ impl SpanAggregate {
             return self.count_run(run, rows, out);
         }
         let (columns, origin) = (&*run.spans.columns, &*run.origin);
+        // Series numbers are cached in `known` by form or for the whole run, or in `by_text` by the value of
+        // the decisive attribute.
         let mut known = match self.decisive {
             Decisive::Form => vec![None; columns.forms.values.len()],
             Decisive::Origin | Decisive::Span => vec![None],
@@ -235,7 +243,8 @@ impl SpanAggregate {
         }
     }
 
-    /// Adds the span at `at`. `known` is the number of its series, if that is known and the span has a single value.
+    /// Adds the span at index `at` to `pane`. `known` caches the number of its series, and is filled in here.
+    /// It is not used for histograms, whose series also depend on the bucket.
     fn add(&self, trace: &Trace<'_>, at: usize, pane: u64, known: &mut Option<u32>, out: &mut PartialSeries) {
         let span = &trace.spans()[at];
         let (kind, weight) = (self.accumulator_kind, out.weigh(&self.weights, span));
@@ -429,8 +438,9 @@ fn number(value: &Value<'_>) -> Option<f64> {
     }
 }
 
-/// Upper bound of the bucket of a number: the smallest power of two that is not less. Durations have powers of two of
-/// nanoseconds, converted to seconds. Zero and negative numbers are in bucket 0.
+/// Returns the upper bound of a value's histogram bucket: the smallest power of two that is not less than the
+/// value. Durations are rounded up in nanoseconds, and the bound is then converted to seconds. Zero and
+/// negative numbers are in bucket 0.
 fn bucket(value: &Value<'_>) -> Option<f64> {
     let number = value.as_f64().filter(|number| !number.is_nan())?;
     let bound = if number > 0.0 { power_of_two(number) } else { 0.0 };

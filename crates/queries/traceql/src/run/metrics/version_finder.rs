@@ -1,8 +1,10 @@
 //! Detects multiple versions of a span. The cost per span is small as long as few spans have several versions.
 //!
-//! For most spans in blocks, the store knows that there is no other version. A Bloom filter of recent span ids proves the same for nearly
-//! all other spans. The remaining spans are searched for in the recent runs. If these searches take too long or the runs take too much
-//! memory, [`NewerVersions`] takes over and gives the same results.
+//! For most spans in blocks, the store already knows that there is no other version. For nearly all other
+//! spans, a Bloom filter of recent span ids (`IdFilter`) proves the same. `RecentRuns::add` looks up the
+//! remaining spans by scanning the recent runs. If these scans take too long or the runs take too much
+//! memory, the runs are moved into the hash table of [`NewerVersions`], which gives the same results and is
+//! used from then on.
 
 use super::newer_versions::NewerVersions;
 use crate::run::fetch::SpanRun;
@@ -14,7 +16,8 @@ use model::{SpanRef, SpanRows};
 /// Minimum size of the Bloom filter in words. At its capacity of one id per word, about one lookup in 7,000 is a false positive.
 const FILTER_WORDS_MIN: usize = 1024;
 
-/// Words that a rebuilt filter allocates for each id that it starts with. Older ids are dropped only when the filter is full.
+/// Number of words that a rebuilt filter allocates per id that it starts with. This leaves room to grow,
+/// since old ids can be dropped only by rebuilding the filter.
 const WORDS_PER_KEPT_ID: usize = 3;
 
 /// Maximum memory of the recent runs. The limit is also capped at the query's memory divided by [`HELD_BYTES_PARTS`].
@@ -75,7 +78,8 @@ impl VersionFinder {
         self.table.has_gaps
     }
 
-    /// Reason why versions were probably missed: a client moves the starts of its spans, and not all spans were compared.
+    /// Returns a message if versions were probably missed, because a client changes the start times of its
+    /// spans and not all spans were compared.
     pub fn uncertainty(&self) -> Option<String> {
         let reason = "some spans were sent again with another start, and may count twice, because there are too many to compare; \
                       select fewer spans";
@@ -89,6 +93,7 @@ impl VersionFinder {
         if let Some(versions) = self.recent.as_mut().and_then(|recent| recent.add(run, held_bytes)) {
             return versions;
         }
+        // The recent runs are over their budget, so replay them into the table.
         for recent in self.recent.take().into_iter().flat_map(|recent| recent.runs) {
             self.table.replaced(&recent.into_last_versions());
         }
@@ -118,7 +123,7 @@ struct RecentRuns {
 
 struct RecentRun {
     run: SpanRun,
-    /// Fingerprint of the stream, here so that a search need not follow a pointer for each run.
+    /// Fingerprint of the stream. It is copied here so that a search need not follow a pointer for each run.
     stream: u64,
     replaced: HashSet<usize>,
     held_bytes: u64,
@@ -136,6 +141,8 @@ impl RecentRuns {
         self.comparisons_left = COMPARISONS_MAX.min(self.comparisons_left + COMPARISONS_PER_SPAN * ids.len());
         let known = self.filter.add(stream, ids);
         let mut new = RecentRun { run: run.clone(), stream, replaced: HashSet::new(), held_bytes };
+        // Only ids that the filter may have seen need a search: first in the later rows of this run, then in
+        // the recent runs of the same stream.
         for row in known.iter().map(|at| rows.start + at) {
             let span = SpanRef::new(&run.spans.columns, row);
             let mut comparisons = 0;
@@ -183,9 +190,9 @@ impl RecentRun {
         self.run.spans.columns.span_ids.get(self.run.spans.range.clone()).unwrap_or_default()
     }
 
-    /// Searches from row `first` on for the first version of `span` that is not replaced, and returns its
-    /// start time. Rows are read backwards, so it is the one that was read last. Adds its work to
-    /// `comparisons`.
+    /// Returns the start time of the first version of `span`, from row `first` on, that has not been
+    /// replaced. Rows are read backwards, so this is the version that was read most recently. Adds the cost
+    /// of the search to `comparisons`.
     fn start_of_version(&self, span: SpanRef<'_>, first: usize, comparisons: &mut usize) -> Option<i64> {
         let SpanRows { columns, range, .. } = &self.run.spans;
         let (first, id) = (first.max(range.start), span.id());
@@ -215,7 +222,7 @@ impl RecentRun {
     }
 }
 
-/// Bloom filter of span ids and their streams. The four bits of an id lie in one word.
+/// A blocked Bloom filter of span ids and their streams. All four bits of an id lie in one word.
 #[derive(Default)]
 struct IdFilter {
     /// The filter's bits. The number of words is a power of two.

@@ -1,4 +1,8 @@
 //! Infers the unit and kind of an expression's values from its metric names and functions.
+//!
+//! A `Quantity` starts at a leaf of the expression (`of_number`, `of_metric` or `of_rows`), and is passed up
+//! through functions (`through`) and binary operators (`combined`). For example, `net_bytes_total` is in
+//! bytes, and `rate` makes that bytes per second, which `unit_id` reports as `Bps`.
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Unit {
@@ -7,7 +11,7 @@ pub enum Unit {
     Events,
     Lines,
     Spans,
-    /// The limit of something without a unit, such as `process_max_fds`.
+    /// A limit that has no unit, such as `process_max_fds`.
     Capacity,
     Seconds,
     Milliseconds,
@@ -35,6 +39,7 @@ impl Unit {
     }
 }
 
+/// The properties that are known about the values of an expression.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Quantity {
     pub unit: Unit,
@@ -98,6 +103,7 @@ impl Quantity {
 
     /// The result of a binary operator.
     pub fn combined(self, operator: &str, right: Self) -> Self {
+        // The unit comes from the left operand, unless that is a constant.
         let main = if self.constant.is_some() { right } else { self };
         let same = Self {
             is_grouped: self.is_grouped || right.is_grouped,
@@ -117,13 +123,17 @@ impl Quantity {
             "*" if factor == Some(100.0) && main.unit == Unit::Ratio => other(Unit::Percent),
             "*" if factor.is_some() => Self { is_count: main.is_count, ..other(Unit::Unknown) },
             "/" if right.constant.is_some() => Self { is_count: self.is_count, ..other(Unit::Unknown) },
-            // A condition in a divisor only avoids a division by zero.
+            // A condition in a divisor only guards against division by zero, so it does not count as a
+            // filter.
             "/" => Self { is_filtered: self.is_filtered, ..other(self.quotient_unit(right)) },
             "*" | "%" | "^" | "atan2" => other(Unit::Unknown),
+            // The remaining operators are comparisons, `and` and `unless`, which filter.
             _ => Self { is_filtered: true, is_count: false, ..same },
         }
     }
 
+    /// Returns the unit of `self / divisor`. Equal units give a ratio, and a time or size divided by a count
+    /// keeps its unit.
     fn quotient_unit(self, divisor: Self) -> Unit {
         match (self.unit, divisor.unit) {
             _ if self.is_per_second != divisor.is_per_second => Unit::Unknown,

@@ -10,11 +10,12 @@ use std::time::Duration;
 /// A query counts as short until it has been charged this much time.
 const SHORT: Duration = Duration::from_millis(100);
 
-/// Positions count as equal within one slice, and the older query goes first. With shorter turns, all queries would have queued jobs at
-/// once.
+/// Positions within the same slice count as equal, and the older query then goes first. With shorter slices,
+/// turns would change so often that all queries would have queued jobs at once.
 const SLICE: Duration = Duration::from_millis(40);
 
-/// Maximum lead over the lowest position. It bounds how long a query waits after doing work that could not be interrupted.
+/// Maximum distance by which a position may exceed the lowest one. It bounds how long a query waits after
+/// doing work that could not be interrupted.
 const LEAD_MAX: Duration = Duration::from_secs(1);
 
 /// Number of threads that one long query keeps busy.
@@ -92,7 +93,7 @@ impl Schedule {
         }
     }
 
-    /// Whether the query `id` may go on although all `threads` are busy. Otherwise it counts as waiting.
+    /// Whether the query `id` may continue although all `threads` are busy. If not, it is marked as waiting.
     pub fn may_go_on(&mut self, id: u64, threads: usize) -> bool {
         self.give_turns(threads);
         self.queries.iter_mut().find(|query| query.id == id).is_none_or(|query| {
@@ -101,12 +102,14 @@ impl Schedule {
         })
     }
 
-    /// Notes that the query `id` goes on because a thread is free.
+    /// Records that the query `id` continues because a thread is free.
     pub fn go_on(&mut self, id: u64) {
         self.queries.iter_mut().filter(|query| query.id == id).for_each(|query| query.is_waiting = false);
     }
 
-    /// Short queries have turns of their own, so they wait for no long one. Long queries get as many turns, and thus half of the time.
+    /// Hands out turns in order of tenant position, then of query position. Short queries have their own
+    /// turns, at most one per thread, so they never wait for a long query. Long queries get as many turns as
+    /// short ones, and thus half of the time, but at least one turn per `THREADS_PER_LONG_QUERY` threads.
     fn give_turns(&mut self, threads: usize) {
         let mut order = Vec::from_iter(self.queries.iter_mut());
         order.sort_by_key(|query| {

@@ -17,7 +17,7 @@ pub struct Point {
     pub exemplars: Vec<PointExemplar<'static>>,
 }
 
-/// The type of a metric on the page, and its temporality.
+/// Returns the type of a metric in the exposition format, and its OTLP temporality.
 pub fn kind(data: &MetricData<'_>) -> (MetricType, i32) {
     match data {
         MetricData::None | MetricData::Gauge(_) => (MetricType::Gauge, CUMULATIVE),
@@ -53,6 +53,7 @@ pub fn points(data: &MetricData<'_>) -> Vec<Point> {
     }
 }
 
+/// Sorts `levels` by bound or quantile, and removes duplicates, +Inf and NaN.
 fn sorted(mut levels: Vec<(f64, f64)>) -> Vec<(f64, f64)> {
     levels.retain(|(level, _)| *level < f64::INFINITY);
     levels.sort_by(|left, right| left.0.total_cmp(&right.0));
@@ -60,6 +61,7 @@ fn sorted(mut levels: Vec<(f64, f64)>) -> Vec<(f64, f64)> {
     levels
 }
 
+/// Converts OTLP's per-bucket counts into the cumulative counts of Prometheus. Missing counts are taken as 0.
 fn histogram(point: &HistogramDataPoint<'_>) -> Point {
     let counts = point.bucket_counts.iter().map(|count| *count as f64).chain(std::iter::repeat(0.0));
     let (mut levels, mut total) = (sorted(point.explicit_bounds.iter().copied().zip(counts).collect()), 0.0);

@@ -1,4 +1,8 @@
-//! The latest point of each series, within a limit of memory.
+//! Holds the latest point of each series for the Prometheus exporter, within a memory limit.
+//!
+//! `Table::add` decodes an OTLP request and stores its points, accumulating deltas into cumulative values.
+//! Points that would exceed the limit are dropped and counted. `Table::expire` removes series that are no
+//! longer updated.
 
 use super::page::label_text;
 use super::point::{self, Point};
@@ -135,6 +139,7 @@ impl Table {
         dropped
     }
 
+    /// Stores the `target_info` series of a resource, provided that it has both a `job` and an `instance`.
     fn add_target(&mut self, resource: &[KeyValue<'_>], now: Instant, dropped: &mut DroppedPoints) {
         let identity = naming::identity(resource);
         if identity.values().filter(|value| !value.is_empty()).count() < 2 {
@@ -189,6 +194,9 @@ impl Table {
                 self.bytes -= family.series.remove(&key).map_or(0, |series| series.bytes(&key));
                 continue;
             }
+            // Points older than the stored one are ignored. A delta that starts at the time of the stored
+            // point is added to it. An overlapping histogram delta is dropped. Any other point replaces the
+            // stored one.
             match family.series.get(&key).map(|series| &series.point) {
                 Some(before) if header.time_ns < before.time_ns => continue,
                 Some(before) if is_delta && header.start_ns == before.time_ns => point.add(before),
@@ -231,6 +239,8 @@ impl Table {
         }
     }
 
+    /// Inserts or replaces the series `key` in the family `name`. Fails if this would grow the table beyond
+    /// its memory limit.
     fn store(
         &mut self,
         name: &str,
@@ -252,9 +262,11 @@ impl Table {
 
 /// Names of the metrics whose metadata say that they were scraped without a type.
 fn untyped(request: &[u8]) -> BTreeSet<Vec<u8>> {
-    /// The encoded attribute `prometheus.type: unknown`, and the field of a metric that has it.
+    /// `MARK` is the protobuf encoding of the attribute `prometheus.type: unknown`. `METADATA` is the number
+    /// of the `Metric` field that holds it.
     const MARK: &[u8] = b"\x0a\x0fprometheus.type\x12\x09\x0a\x07unknown";
     const METADATA: u32 = 12;
+    // The byte search avoids decoding the request again when no metric has the attribute.
     let data =
         memchr::memmem::find(request, MARK).and_then(|_| Telemetry::decode(Signal::Sample, request).ok());
     let scopes = data.into_iter().flat_map(|data| data.resources).flat_map(|resource| resource.scopes);

@@ -1,4 +1,5 @@
-//! Resource, scope and description of scraped series, as the Prometheus receivers of the Collector and of Alloy make them.
+//! Builds the OTLP resource, scope and description of scraped series, as the Prometheus receivers of the
+//! Collector and of Alloy do.
 
 use super::{SeriesRow, own_labels, set, set_text};
 use base::Result;
@@ -14,7 +15,7 @@ pub const SCRAPE_SCOPE: &str =
     "github.com/open-telemetry/opentelemetry-collector-contrib/receiver/prometheusreceiver";
 const ALLOY_SCOPE: &str = "otelcol/prometheusreceiver";
 
-/// Discovered labels, behind `__meta_kubernetes_`, that become resource attributes.
+/// Discovery labels, without their prefix `__meta_kubernetes_`, and the resource attributes that they become.
 const KUBERNETES: [(&str, &str); 7] = [
     ("pod_name", "k8s.pod.name"),
     ("pod_uid", "k8s.pod.uid"),
@@ -25,7 +26,7 @@ const KUBERNETES: [(&str, &str); 7] = [
     ("endpoint_node_name", "k8s.node.name"),
 ];
 
-/// Series about a scrape, with their descriptions.
+/// The series that report on the scrape itself, with their descriptions.
 const REPORT: [(&str, &str); 5] = [
     ("up", "The scraping was successful"),
     ("scrape_duration_seconds", "Duration of the scrape"),
@@ -37,7 +38,7 @@ const REPORT: [(&str, &str); 5] = [
     ),
 ];
 
-/// Units of Prometheus and of UCUM.
+/// Pairs of a Prometheus unit and its UCUM symbol, which OTLP uses.
 const UNITS: &[(&str, &str)] = &[
     ("days", "d"),
     ("hours", "h"),
@@ -66,7 +67,8 @@ const UNITS: &[(&str, &str)] = &[
     ("percent", "%"),
 ];
 
-/// The unit in the metadata of Prometheus for a unit of OTLP.
+/// Converts an OTLP unit into the unit for Prometheus metadata, such as `By` into `bytes`. The unit `1` and
+/// annotations such as `{request}` become empty.
 pub fn unit_word(unit: &str) -> &str {
     if unit == "1" || unit.starts_with('{') {
         return "";
@@ -98,7 +100,9 @@ impl MetricOptions {
         keys.finish().map(|()| Self { is_alloy, ignores_metadata })
     }
 
-    /// The resource of the series of one `job` and `instance`.
+    /// Builds the resource for the series of one `job` and `instance`. Its attributes come from these two
+    /// labels, the host and port in `instance`, the target's discovery labels, and finally the labels of
+    /// `target_info`.
     pub(super) fn resource(self, job: &str, instance: &str, rows: &[&SeriesRow]) -> Record<'static> {
         let mut resource = Record::new(&RESOURCE);
         let attributes = resource.attributes_mut();
@@ -144,7 +148,8 @@ impl MetricOptions {
         resource
     }
 
-    /// An empty scope for `rows`. `labels` are their labels `otel_scope_*`, without that prefix.
+    /// Creates an empty scope group for `rows`. `labels` are their `otel_scope_*` labels, without that
+    /// prefix.
     pub(super) fn scope(self, labels: &[(&str, &str)], rows: &[&SeriesRow]) -> ScopeGroup<'static> {
         let mut group = ScopeGroup { scope: Record::new(&SCOPE), items: Vec::new(), others: Vec::new() };
         if labels.is_empty() && (self.is_alloy || rows.iter().any(|row| row.target.is_some())) {
@@ -172,6 +177,7 @@ impl MetricOptions {
             _ if row.target.is_some() || self.ignores_metadata => (MetricType::Unknown, "", ""),
             _ => return,
         };
+        // In OTLP's `Metric`, field 2 is the description and field 3 is the unit.
         set_text(metric, 2, help);
         set_text(metric, 3, UNITS.iter().find(|(word, _)| *word == unit).map_or(unit, |(_, symbol)| symbol));
         let kind = if row.histograms.is_empty() { kind } else { MetricType::Histogram };

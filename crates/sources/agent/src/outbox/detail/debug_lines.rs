@@ -1,5 +1,5 @@
-//! Detects debug lines. A false positive would be missing on the server, so a doubtful line is not treated as
-//! debug.
+//! Detects debug lines. A line that is wrongly taken for one would be missing on the server, so doubtful
+//! lines are not treated as debug.
 
 use crate::outbox::level_words::{Level, level_name_rank, named_level, words};
 use crate::outbox::{Content, Part};
@@ -35,13 +35,18 @@ pub fn split(parts: &[Part]) -> (Vec<Part>, Vec<Part>) {
     (debug, others)
 }
 
-/// Whether a line has the level debug or trace: by metadata or a label, by its fields, or by a word such as `DEBUG` at its start.
+/// Whether a line has the level debug or trace.
+///
+/// A level in the metadata or the labels decides alone. Otherwise the text must have a field such as
+/// `level=debug`, or a word such as `DEBUG` near its start. A field with another level rules the line out,
+/// and so does a word such as `ERROR` near the start that precedes any sign of debug.
 pub fn is_debug(labels: LabelsRef<'_>, row: &RowRef<'_>) -> bool {
     if let Some(level) = named_level(labels, row) {
         return Level::of_common_word(&colours::remove(level)) == Some(Level::Debug);
     }
     let text = &*colours::remove(&row.body[..row.body.len().min(FIELD_BYTES)]);
     let mut is_debug = false;
+    // Set when the previous word was the name of a level field, as in `level=` or `"level":`.
     let mut level_follows = false;
     for (start, word) in words(text) {
         let (before, after) = (&text[..start], &text[start + word.len()..]);

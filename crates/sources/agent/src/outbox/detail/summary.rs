@@ -14,7 +14,7 @@ fn union(a: Bounds, b: Bounds) -> Bounds {
     (a.0.min(b.0), a.1.max(b.1))
 }
 
-/// Times by tenant and server; an empty name stands for all servers.
+/// The time bounds of the data, keyed by tenant and server name. An empty server name stands for all servers.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Summary(BTreeMap<(String, String), Times>);
 
@@ -62,7 +62,8 @@ impl Summary {
     }
 
     /// Encodes the summary for the `positions` field of a record, which can be read without decoding the
-    /// content.
+    /// content. Each key is `tenant|server`, and its value holds three times separated by spaces: first row,
+    /// last row and last write.
     pub fn encode(&self) -> Vec<(String, String)> {
         let entry = |((tenant, server), Times { rows, written }): (&(String, String), &Times)| {
             (format!("{tenant}|{server}"), format!("{} {} {}", rows.0, rows.1, written.1))
@@ -89,7 +90,7 @@ impl Summary {
         *times = Times { rows: union(times.rows, new.rows), written: union(times.written, new.written) };
     }
 
-    /// Adds what `other` has.
+    /// Extends this summary to cover `other` as well.
     pub fn merge(&mut self, other: Self) {
         other.0.into_iter().for_each(|(key, times)| self.add(key, times));
     }

@@ -1,4 +1,8 @@
-//! Follows the log of one container through all its runs.
+//! Follows the log of one container across its restarts.
+//!
+//! `Reader::run` requests the log from the Docker daemon again whenever a response ends. The request can only
+//! start at a whole second, so a response may repeat lines. A `Resumption` for each of stdout and stderr
+//! skips the lines that the `Cursor` has already passed.
 
 use super::KIND;
 use super::api::{ContainerState, Daemon};
@@ -31,7 +35,7 @@ pub type StreamLabels = [Option<Labels>; 2];
 pub struct Cursor([Position; 2]);
 
 impl Cursor {
-    /// Reads a stored position.
+    /// Parses a stored cursor, which has the form `1 <stdout position> <stderr position>`.
     pub fn parse(text: &str) -> Option<Self> {
         let (stdout, stderr) = text.strip_prefix("1 ")?.split_once(' ')?;
         Some(Self([Position::parse(stdout)?, Position::parse(stderr)?]))
@@ -74,7 +78,8 @@ pub struct Reader {
 }
 
 impl Reader {
-    /// Reads until the container is no target any more, and returns its id and position.
+    /// Reads until the container is no longer a target or `stop` is set. Returns the container's id and
+    /// cursor.
     pub async fn run(mut self, mut stop: Stop) -> (String, Cursor) {
         self.job.note_start(self.name());
         self.job.note_time_format(self.name(), &crate::stage::decisions::RUNTIME_TIME);
@@ -108,7 +113,7 @@ impl Reader {
         if self.id.len() < 64 { &self.id } else { start_of(&self.id, SHORT_ID_BYTES) }
     }
 
-    /// Takes over changed labels, and returns whether the container is still a target.
+    /// Adopts the current labels, and returns whether the container is still a target.
     fn follow_target(&mut self) -> bool {
         let Some(labels) = self.target.borrow_and_update().clone() else { return false };
         self.labels = labels;
@@ -150,8 +155,8 @@ impl Reader {
                 chunk = tokio::time::timeout(SILENCE_MAX, answer.chunk()) => chunk,
                 Ok(()) = self.target.changed() => {
                     if !self.follow_target() && is_running {
-                        // Reading continues unless the container still runs, because this response has the
-                        // only copy of a removed container's last lines.
+                        // Give up only if the container is still running. If it has stopped or was removed,
+                        // read on, because this response may hold the only copy of its last lines.
                         let current = unless_stopped(stop, self.daemon.inspect(&self.id)).await?;
                         if stop.is_set() || current.is_some_and(|current| current.is_running) {
                             return Ok(false);
@@ -162,6 +167,7 @@ impl Reader {
                 }
                 () = stop.wait() => return Ok(false),
             };
+            // After a timeout, the caller requests the log again.
             let Ok(chunk) = chunk else { return Ok(false) };
             let chunk = chunk.map_err(|error| Error::unavailable(network::reason(error)))?;
             let (mut entries, mut left_out_lines) = (Vec::new(), 0);
@@ -203,6 +209,7 @@ fn json_line(stream: usize, ts_ns: i64, text: String) -> String {
     serde_json::json!({"log": text + "\n", "stream": STREAMS[stream], "time": rfc3339(ts_ns)}).to_string()
 }
 
+/// Awaits `request`, or returns `Ok(None)` as soon as `stop` is set.
 async fn unless_stopped<T>(
     stop: &mut Stop,
     request: impl Future<Output = Result<Option<T>>>,

@@ -5,8 +5,8 @@ use std::io;
 use std::path::Path;
 
 const BYTES_MAX: u64 = 1 << 20;
-/// Keys that occur only in the configuration of collectors and servers. `positions` is not listed, because
-/// Promtail keeps a file with that key among the logs.
+/// JSON pointers to keys that occur only in the configuration of collectors and servers. `positions` is not
+/// listed, because Promtail keeps a file with that key among the logs.
 const KEYS: [&str; 10] = [
     "/clients/0/url",
     "/scrape_configs/0",
@@ -49,6 +49,7 @@ fn has_log_name(path: &Path) -> bool {
     path.extension().is_some_and(|extension| extension == "log")
 }
 
+/// Whether the file has an extension of Alloy's configuration, or `text` is YAML with one of the `KEYS`.
 fn has_settings(path: &Path, text: &str) -> bool {
     let extension = path.extension().unwrap_or_default();
     let has_key = |key: &&str| {
@@ -58,7 +59,9 @@ fn has_settings(path: &Path, text: &str) -> bool {
                 Ok(keys) => {
                     keys.pointer(key).is_some() && (keys[section].is_object() || keys[section].is_array())
                 }
-                // A configuration with a syntax error or with variables still has its credentials.
+                // A configuration with a syntax error or with variables still contains credentials. Fall back
+                // to searching a YAML file's text for the leading parts of the key, such as `service:` and
+                // `pipelines:`.
                 Err(_) => {
                     (extension == "yaml" || extension == "yml")
                         && key

@@ -1,4 +1,9 @@
-//! Notices changes in the folders of a job: by notifications, or else by polling the times of the folders.
+//! Detects changes in the folders of a job, through file system notifications or else by polling.
+//!
+//! `FolderWatch::watch` subscribes to the searched folders and to those that hold logs or their link targets.
+//! `take_news` turns notifications into a list of logs to check. A folder is polled by its modification time
+//! instead if it cannot be watched, is on a remote file system, produces too many notifications, or has
+//! changed without one (`check_watched`).
 
 use super::watch::{Change, Notifier, Subscription};
 use std::collections::{HashMap, HashSet};
@@ -33,7 +38,8 @@ pub struct FolderWatch {
 struct Folder {
     /// Whether any file in it may be a log. Otherwise only `names` matter.
     is_searched: bool,
-    /// The logs whose paths lead through each name. A missing folder has a name without logs.
+    /// For each file name in the folder, the logs that have this name or whose symbolic links lead to it. A
+    /// missing subfolder is listed too, with the logs that are expected in it, if any.
     names: HashMap<OsString, Vec<PathBuf>>,
     state: State,
     /// Modification time of the folder at the start of the last search.
@@ -75,14 +81,15 @@ impl FolderWatch {
         Self { subscription, folders: HashMap::new(), busy_time, watched_logs: HashSet::new() }
     }
 
-    /// Notes that the folders are searched now.
+    /// Records the modification time of each folder at the start of a search.
     pub fn note_search(&mut self) {
         for (path, folder) in &mut self.folders {
             (folder.time, folder.is_explained) = (time_of(path), false);
         }
     }
 
-    /// Watches the `searched` folders and the files of `logs` instead of the former ones. Returns the logs that may have changed unseen.
+    /// Replaces the watched folders with `searched` and the folders of `logs`. Returns what may have changed
+    /// while it was not being watched.
     pub fn watch<'l>(
         &mut self,
         searched: impl Iterator<Item = PathBuf>,
@@ -111,6 +118,7 @@ impl FolderWatch {
         self.subscription.retain(|path| self.folders.get(path).is_some_and(Folder::is_watched));
         // Old watches are renewed, because another folder may have taken the path.
         let watched = self.folders.iter().filter(|(_, folder)| folder.is_watched());
+        // `watch` returns the folders that could not be watched.
         for path in self.subscription.watch(watched.map(|(path, _)| path.clone()).collect()) {
             let Some(folder) = self.folders.get_mut(&path) else { continue };
             folder.state = State::Unwatched;
@@ -215,6 +223,7 @@ impl Folder {
         matches!(self.state, State::Watched | State::Silent)
     }
 
+    /// Counts the notifications in `change`, and switches the folder to polling if there are too many.
     fn note(&mut self, change: Change, busy_time: Duration) {
         let now = Instant::now();
         let (since, count) = self.recent.filter(|(since, _)| now - *since < BUSY_WINDOW).unwrap_or((now, 0));

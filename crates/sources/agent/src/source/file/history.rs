@@ -1,5 +1,10 @@
 //! Records since when a job and each of its logs have been followed, and opens the rotated files that were
 //! written since then.
+//!
+//! These times separate rotated files with unread text from old ones that must be skipped. They are stored in
+//! the outbox like file positions: for the job (`note_first_search`), for each pattern (`note_patterns`) and
+//! for each log (`note_horizon`). An empty value deletes a stored entry. `open_unread` uses them to search
+//! for a log's rotated files, and handles each file according to its `Role`.
 
 use super::lines::FileLines;
 use super::links::real_path;
@@ -16,9 +21,9 @@ use std::path::{Path, PathBuf};
 
 /// Positions of files that are gone are kept for this long.
 const POSITION_NS_MAX: i64 = 30 * base::unit::DAY_NS;
-/// Kind of the position that says since when a job looks for its files.
+/// Kind of the stored entry with the time at which a job first searched for its files.
 const SEARCH_KIND: &str = "search";
-/// Kind of the positions that say since when a job has had each of its patterns.
+/// Kind of the stored entries with the time at which each pattern was added to a job.
 const PATTERN_KIND: &str = "pattern";
 /// Kind of the positions with the [`Horizon`] of a log.
 const HORIZON_KIND: &str = "horizon";
@@ -106,6 +111,7 @@ impl FileFollower {
             current.searched_ns = current.reader.file().map(modified_ns);
         }
         let last = self.known.last_of_log(path).filter(|(_, last)| last.offset > 0).map(|(id, _)| id);
+        // If this file may itself be a rotation of another log, that log searches the siblings.
         if let Some(before) = self.log_before(path) {
             let is_lost = last.is_some_and(|id| !self.listings.is_rotated(&before, id));
             let lacks_known_text = is_lost && log.rotated.is_empty();
@@ -193,7 +199,8 @@ impl FileFollower {
             encoding: self.encoding,
         };
         let found = state.rotated_files();
-        // After a rotation that the log has not noticed yet, its reader and a rotated file would both have the last lines.
+        // Discard the result if a partly read current file has been rotated or truncated unnoticed. Its last
+        // lines would otherwise be read twice: by its own reader, and from a rotated file.
         begun.is_none_or(|file| is_at_path(file.id, path) && !file.reader.is_truncated()).then_some(found)
     }
 
@@ -215,8 +222,9 @@ impl FileFollower {
         Some(file.path)
     }
 
-    /// Stores a horizon for the log at `path`, whose file `id` another log reads through a link. This log is
-    /// then checked after a restart even if its file is gone, and skips the same old files as the other log.
+    /// Stores a horizon for the log at `path`, whose file `id` another log is already reading, for example
+    /// through a link. This log is then checked after a restart even if its file is gone, and skips the same
+    /// old files as the other log.
     pub(super) async fn note_shared(&mut self, path: &Path, id: FileId) {
         if self.horizons.contains_key(path) {
             return;
@@ -228,7 +236,8 @@ impl FileFollower {
         self.job.deliver(Delivery { positions, ..Delivery::default() }).await;
     }
 
-    /// Stores since when the job has each of its patterns, because an edit of labels or of other patterns resets `since_ns`.
+    /// Stores the time at which each pattern was added to the job. `since_ns` is not enough, because an edit
+    /// of labels or of other patterns resets it.
     pub(super) async fn note_patterns(&mut self) {
         let (mut stored, mut positions) = (self.job.positions(PATTERN_KIND), Vec::new());
         for pattern in self.targets.static_patterns() {

@@ -1,4 +1,8 @@
-//! Divides the text of one file into lines, and decides when a last line without a line break is sent.
+//! Splits the text of one file into lines, and decides when a last line without a line break is sent.
+//!
+//! `FileLines::take` cuts the text at each line break, and at the length limit within a long line. An
+//! unterminated last line waits until the file has been idle for `REST`, or for `BUFFERED_REST` if it looks
+//! as if its end is still in the writer's buffer (`is_last`).
 //!
 //! A position always points just after the bytes that were sent, even in the middle of a line. Nothing is
 //! therefore sent twice if the line is continued later.
@@ -133,11 +137,13 @@ impl FileLines {
         self.note_end(offset + text.len() as u64);
         let bytes_max = HELD_BYTES_MAX.min(self.rules.bytes_max * line_break.len());
         let (mut taken, mut start) = (TakenLines::default(), 0);
+        // The unterminated line from the previous call is no longer in the file, so send the saved copy.
         if !text.starts_with(&self.waiting) {
             taken.lines.push((offset, reader.decode(&self.waiting, offset == 0, &self.waiting)));
         }
         while start < text.len() {
             let rest = &text[start..];
+            // `length` is the size of the piece without its line break, and `next` is the size with it.
             let (length, next, end) = match line_end(rest, line_break) {
                 Some((length, next)) if length <= bytes_max => (length, next, End::LineBreak),
                 end if end.is_some() || rest.len() > bytes_max => {
@@ -172,6 +178,7 @@ impl FileLines {
         self.waiting =
             if has_more || waiting.len() > WAITING_BYTES_MAX { Vec::new() } else { waiting.to_vec() };
         if start == 0 {
+            // No line was complete. If the file has more text, try again with a larger read.
             let is_widened = has_more && !text.is_empty() && reader.widen(text);
             return (is_widened || !taken.lines.is_empty()).then_some(taken);
         }
@@ -211,6 +218,8 @@ impl FileLines {
         }
     }
 
+    /// Records that the readable text now ends at the offset `end`, and restarts the idle timer if that has
+    /// changed.
     fn note_end(&mut self, end: u64) {
         if end != self.end.0 {
             self.ends_at_block =
@@ -219,7 +228,8 @@ impl FileLines {
         }
     }
 
-    /// Whether `text`, with which the file ends, is sent without waiting longer for its line break.
+    /// Whether the unterminated line `text` at the end of the file should be sent without waiting any longer
+    /// for its line break.
     fn is_last(&self, reader: &FileReader, text: &[u8], now_ns: i64) -> bool {
         if reader.is_compressed() {
             return true;

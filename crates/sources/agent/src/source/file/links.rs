@@ -43,6 +43,8 @@ impl FileFollower {
     /// `true` if the link points elsewhere now, but the job can still find that file's text.
     pub(super) fn open_former_target(&mut self, path: &Path, log: &mut Log) -> bool {
         let Some((id, last)) = self.known.last_of_log(path) else { return false };
+        // If a pattern matches the former target's name in the link's folder, and the target has an archive,
+        // its text can be found without this link.
         let is_watched = |target: &String| {
             let beside = path.with_file_name(Path::new(target).file_name().unwrap_or_default());
             beside != path && has_archive(target) && self.targets.has_pattern_for(&beside)

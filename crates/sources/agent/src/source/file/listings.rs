@@ -30,7 +30,7 @@ struct Listing {
 }
 
 impl Listing {
-    /// Lists `folder`. `logs_of` returns the logs of interest of which a given file may be a rotation.
+    /// Lists `folder`. Given a file, `logs_of` returns the logs that may have been rotated into it.
     fn read(folder: &Path, logs_of: impl Fn(&Path) -> Vec<PathBuf>) -> Self {
         let mut listing = Self::default();
         for entry in fs::read_dir(folder).into_iter().flatten().flatten() {
@@ -99,8 +99,11 @@ impl Listings {
         paths.into_iter().cloned().collect()
     }
 
-    /// Returns an up-to-date listing of the folder of `path`. Only a cached listing includes the rotations of
-    /// other logs, because finding them costs more.
+    /// Returns an up-to-date listing of the folder that contains `path`.
+    ///
+    /// Normally the folder is read again, and only the rotations of `path` are collected, which is cheaper.
+    /// Once a large folder has kept its modification time for a full timestamp tick, the rotations of all
+    /// logs are collected once and cached.
     fn around(&self, path: &Path) -> Rc<Listing> {
         let folder = path.parent().unwrap_or(path);
         let Ok(modified_ns) = fs::metadata(folder).and_then(|folder| folder.modified()).map(unix_ns) else {

@@ -41,6 +41,7 @@ impl FileFollower {
         }
         // Only a log that begins a new file can have left unread files behind.
         let is_rotating = log.current.as_ref().is_none_or(|current| current.is_new);
+        // Only an uncompressed file can be live.
         let Some(plain) = file.reader.file() else {
             return if is_rotating { Role::Rotated } else { Role::Unnamed };
         };
@@ -67,8 +68,8 @@ impl FileFollower {
             || self.left_out.files.get(other).is_some_and(|seen| seen.reason == Reason::Excluded)
     }
 
-    /// Whether the log at `path` was being read from `file` or its original. Users exclude the names of rotated files to avoid
-    /// duplicates, and still want the last lines of their log.
+    /// Whether `file`, or the file that it was made from, is one that the log at `path` was reading. Users
+    /// exclude the names of rotated files to avoid duplicates, but still want the last lines of their log.
     fn continues_log(&self, path: &Path, file: &UnreadFile) -> bool {
         // Both checks are needed: an offset alone may be the former end of an old file, and a position alone
         // may belong to a removed file with the same inode.
@@ -95,7 +96,9 @@ impl FileFollower {
         self.numbered.contains_key(path).then(|| logs_before(path).into_iter().find(is_followed))?
     }
 
-    /// Moves the numbered files that are live to `found`, and the others to `left_out`.
+    /// Adds the numbered files that are live to `found`, and the others to `left_out`. A file is live if it
+    /// is already followed, has a position under its own name, or has grown since the last search and belongs
+    /// to no other log.
     pub(super) fn sort_numbered(&self, found: &mut FoundFiles, left_out: &mut BTreeMap<PathBuf, SeenFile>) {
         for (path, labels) in &self.numbered {
             let Some(file) = SeenFile::at(path, Reason::Rotated) else { continue };

@@ -1,4 +1,8 @@
 //! Finds the logs whose sibling files have changed, and may therefore contain unread text.
+//!
+//! `changed_logs` hashes the names, lengths and modification times of the files that are named like a log's
+//! rotations. These files need to be examined again only if the hash has changed. `check_beside` examines
+//! them for a log that has a current file, and `check_missing` for a log without one.
 
 use super::history::warn_of_lost_file;
 use super::names::{is_packed, logs_around, logs_before};
@@ -22,6 +26,7 @@ pub struct ChangedLogs {
 }
 
 impl FileFollower {
+    /// Lists the folders of all followed logs, and hashes the rotated files of each log.
     pub(super) fn changed_logs(&self) -> ChangedLogs {
         let followed: HashSet<&PathBuf> =
             self.known.logs().chain(self.horizons.keys()).chain(self.logs.keys()).collect();
@@ -31,6 +36,8 @@ impl FileFollower {
         let mut rotated: HashMap<PathBuf, Vec<PathBuf>> =
             followed.iter().filter(|log| is_missing(log)).map(|log| ((*log).clone(), Vec::new())).collect();
         let folders: HashSet<&Path> = followed.iter().filter_map(|log| log.parent()).collect();
+        // The log paths without their digits, so that `app-20260101.log` and `app-20260102.log` belong to one
+        // series.
         let series = std::cell::LazyCell::new(|| {
             followed.iter().map(|log| without_digits(log)).collect::<HashSet<_>>()
         });
@@ -64,7 +71,8 @@ impl FileFollower {
         let is_log = |file: &PathBuf| reads_archives && is_packed(file) && self.targets.has_pattern_for(file);
         rotated.retain(|log, files| !is_rotation(log, files) && !files.iter().any(is_log));
         let checked = |log: &Path| self.horizons.get(log).and_then(|horizon| horizon.checked);
-        // Other logs may have been reading these files at the last check, and the earlier process may not have finished them.
+        // In the first round, any log with rotated files is due. Other logs may have been reading these files
+        // at the last check, and the earlier process may not have finished them.
         let is_due = |log: &Path, hash: u64| {
             checked(log) != Some(hash) || (self.is_first_round && hash != hash_of(&[]))
         };
@@ -87,7 +95,8 @@ impl FileFollower {
         summary.has_unread
     }
 
-    /// Opens the unread files of a log that the last search has found missing, or stores that there are none.
+    /// Opens the unread rotated files of a log whose own file the last search found missing. If there are
+    /// none, stores the hash of the rotated files, so that they are not examined again.
     pub(super) async fn check_missing(&mut self, path: &Path, log: &mut Log) {
         let Some(hash) = log.unchecked.take() else { return };
         let summary = self.open_unread(path, log).await;

@@ -1,4 +1,8 @@
 //! Recognises possible rotated files by their names.
+//!
+//! A rotation adds a *mark* to the name of a log, either at the end or before the extension: `1` in
+//! `app.log.1`, or `2026-12-20` in `app-2026-12-20.log`. `mark_of` extracts the mark, `is_rotated_path` tests
+//! a pair of paths, and `logs_before` works backwards from a rotated file to its possible logs.
 
 use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
@@ -80,7 +84,8 @@ fn is_rotated_name(name: &str, other: &str) -> bool {
     mark_of(name, other).is_some()
 }
 
-/// The number, date or `old` that a rotation has added to `name` to make `other`.
+/// Returns the number, date or `old` that a rotation added to `name` to produce `other`. The mark is empty if
+/// `other` is only the compressed `name`, and `None` if `other` is not a rotation of it.
 fn mark_of<'a>(name: &str, other: &'a str) -> Option<&'a str> {
     if other.strip_prefix(name).is_some_and(|added| PACKED.contains(&added)) {
         return Some("");
@@ -105,9 +110,11 @@ fn unpacked(name: &str) -> &str {
     PACKED.iter().find_map(|extension| name.strip_suffix(extension)).unwrap_or(name)
 }
 
-/// Returns the naming scheme of `other`, which is its path without digits, if it is unclear whether `other` is a rotation of the
-/// log at `path` or a different log. Examples are `worker-1.log`, `access_8080.log` and any file in another folder. Files that
-/// were rotated in the same way have the same scheme.
+/// Returns the naming scheme of `other` if it is unclear whether `other` is a rotation of the log at `path`
+/// or a different log. Examples are `worker-1.log`, `access_8080.log` and any file in another folder.
+///
+/// The scheme is the path with the digits and any archive extension removed from the file name, so files that
+/// were rotated in the same way share it: `worker-1.log` and `worker-2.log.gz` both give `worker-.log`.
 pub fn doubtful_scheme(path: &Path, other: &Path) -> Option<PathBuf> {
     let (name, other_name) = (path.file_name()?.to_string_lossy(), other.file_name()?.to_string_lossy());
     let mark = mark_of(&name, &other_name)?;

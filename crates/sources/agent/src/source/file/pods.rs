@@ -71,11 +71,13 @@ impl Pods {
         Ok(())
     }
 
-    /// Labels of all containers with log files. Their folders are called `NAMESPACE_POD_UID/CONTAINER`.
+    /// Returns the labels of all containers that have a log folder. The folders are named
+    /// `NAMESPACE_POD_UID/CONTAINER`.
     pub fn containers(&self) -> Vec<LabelsBuilder> {
         let has_server = self.discovery.as_ref().is_some_and(Discovery::has_answers);
         let known = self.known_labels();
         let namespaces = &self.config.namespaces.names;
+        // With these settings, only the API server can tell which pods are wanted.
         let is_restricted = self.config.namespaces.own_namespace || !self.config.selectors.is_empty();
         let (mut found, mut waits_for_labels) = (Vec::new(), false);
         for folder in self.directory.entries() {
@@ -89,6 +91,8 @@ impl Pods {
             }
             for container_folder in entries(folder.path()) {
                 let container = container_folder.file_name().to_string_lossy().into_owned();
+                // Prefer the pod with the folder's UID. If the API server has not reported it, a new folder
+                // waits for its labels, and any other takes those of a pod with the same name.
                 let namesakes = known.get(&(namespace.to_owned(), pod.to_owned())).into_iter().flatten();
                 let own = closest(namesakes.clone().filter(|labels| has_uid(labels, uid)), &container);
                 let is_pending = own.is_none() && has_server && is_new(&container_folder);
@@ -183,6 +187,7 @@ fn labels_of(
         labels.set(&format!("{META}{name}"), value);
     }
     let is_own = known.is_some_and(|known| is_of_container(known, container));
+    // If `known` belongs to another container of the pod, none of its container labels apply.
     let omitted = if is_own { "pod_container_port_" } else { "pod_container_" };
     let is_useful = |name: &str| name.strip_prefix(META).is_some_and(|name| !name.starts_with(omitted));
     for (name, value) in known.into_iter().flat_map(Labels::iter).filter(|(name, _)| is_useful(name)) {
@@ -192,7 +197,8 @@ fn labels_of(
     labels
 }
 
-/// Where the API server is queried; `None` outside of a cluster, unless the settings name a server.
+/// Returns the discovery settings for querying the API server; `None` outside a cluster, unless `config`
+/// names a server.
 fn cluster_of(config: &KubernetesLogsConfig) -> Option<KubernetesDiscoveryConfig> {
     let variable = |name: &str| std::env::var(name).ok().filter(|value| !value.is_empty());
     let is_named = !config.api_server.is_empty() || !config.kubeconfig_file.is_empty();
@@ -218,7 +224,7 @@ fn entries(folder: PathBuf) -> impl Iterator<Item = DirEntry> {
     fs::read_dir(folder).into_iter().flatten().flatten()
 }
 
-/// Whether a folder was made a moment ago.
+/// Whether a folder was created less than `LABELS_WAIT` ago.
 fn is_new(folder: &DirEntry) -> bool {
     let Ok(metadata) = folder.metadata() else { return false };
     // Each rotation modifies the folder, and some file systems know no time of creation.

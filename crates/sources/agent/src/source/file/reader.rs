@@ -1,4 +1,8 @@
-//! Reads new lines of a file that may be appended to, truncated or compressed meanwhile.
+//! Reads new lines from a file that may be appended to, truncated or compressed meanwhile.
+//!
+//! `FileReader::read` returns the text after the current offset without consuming it, and `advance` consumes
+//! the part that the caller has used. An incomplete line is therefore returned again by the next read. Each
+//! read of a plain file also re-reads the last consumed bytes, and reports a truncation if they have changed.
 
 use super::decoder::LineDecoder;
 use super::position::{FileId, FilePosition, HEAD_BYTES, TAIL_BYTES, modified_ns, unix_ns};
@@ -98,6 +102,7 @@ impl FileReader {
         let mut text = text.ok_or(io::ErrorKind::InvalidData)?;
         let mut head = Vec::new();
         text.by_ref().take(offset.min(HEAD_BYTES as u64)).read_to_end(&mut head)?;
+        // A compressed stream cannot seek, so decompress up to `offset`, keeping only the head and the tail.
         let behind_head = offset - head.len() as u64;
         let tail_bytes = behind_head.min(TAIL_BYTES as u64);
         io::copy(&mut text.by_ref().take(behind_head - tail_bytes), &mut io::sink())?;
@@ -116,7 +121,7 @@ impl FileReader {
         })
     }
 
-    /// Position behind the last line that was taken.
+    /// Returns the offset just after the last consumed line.
     pub fn offset(&self) -> u64 {
         self.offset
     }
@@ -178,7 +183,7 @@ impl FileReader {
             && now.modified().is_ok_and(|time| unix_ns(time) <= self.modified_ns)
     }
 
-    /// Continues in `file`. Returns `false` if that is not the closed file.
+    /// Continues reading from the reopened `file`. Returns `false` if it is not the file that was closed.
     pub fn resume(&mut self, file: File) -> bool {
         let is_same = file.metadata().is_ok_and(|now| self.is_closed_file(&now));
         if is_same {
@@ -223,7 +228,7 @@ impl FileReader {
         self.decoder.fixed_encoding()
     }
 
-    /// Whether the file may already continue behind `text`, which was just read.
+    /// Whether the file may already have more text after `text`, which was just read.
     pub fn has_more(&self, text: &[u8]) -> bool {
         match &self.input {
             Input::Plain(_) | Input::Closed(_) => text.len() >= self.window_bytes,
@@ -249,7 +254,7 @@ impl FileReader {
         self.head = self.start_of_text(self.offset).unwrap_or_default();
     }
 
-    /// Reads the text behind the last line.
+    /// Returns the text after the current offset, without consuming it.
     ///
     /// # Errors
     /// Errors of the file.

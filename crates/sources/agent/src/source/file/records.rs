@@ -73,6 +73,8 @@ impl FileRecords {
         state
     }
 
+    /// Reads the file through `past` up to the offset `end`, discarding the records, to restore the header
+    /// attributes and the record number.
     fn replay(&mut self, filelog: &Filelog, mut past: FileReader, end: u64, now_ns: i64) -> io::Result<()> {
         let mut buffer = ReadBuffer::default();
         while self.is_in_header || filelog.has_record_number {
@@ -86,7 +88,9 @@ impl FileRecords {
         Ok(())
     }
 
-    /// Takes the complete records of `text`, which `reader` has just read, each with its offset. `None` if the file has to grow first.
+    /// Consumes the complete records in `text`, which `reader` has just read, and returns each with its
+    /// offset. Returns `None` if the file has to grow first. The list can be empty, for example if only
+    /// header lines were read.
     pub fn take(
         &mut self,
         filelog: &Filelog,
@@ -110,6 +114,8 @@ impl FileRecords {
         if let Some(header) = header {
             for Token { start, body } in tokens.drain(..) {
                 if !header.read(body, &mut self.attributes, now_ns) {
+                    // The first line that does not belong to the header stays unconsumed, so that the next
+                    // call splits it as a record.
                     (used, self.is_in_header, self.split) = (start, false, SplitState::default());
                     break;
                 }

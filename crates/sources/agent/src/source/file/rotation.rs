@@ -1,4 +1,14 @@
 //! Finds rotated files that were not read to their end: renamed, copied or compressed ones.
+//!
+//! `LogState::rotated_files` works in these steps:
+//!
+//! - `own_siblings` opens the files that are named like rotations of the log, oldest first.
+//! - `assign_positions` matches the stored positions to these files by inode.
+//! - `move_position` matches the remaining positions by content, for text that was copied or compressed.
+//! - `skip_old` marks the files that the `Horizon` covers as read. Any text that remains is unread.
+//!
+//! For example, if `app.log` was read up to offset 500 and is now `app.log.1.gz`, its position moves to the
+//! archive, and reading resumes at byte 500 of the decompressed text.
 
 use super::known::KnownPositions;
 use super::listings::Listings;
@@ -39,7 +49,8 @@ pub struct Horizon {
 /// The state of a log that is needed to examine its rotated files.
 pub struct LogState<'a> {
     pub path: &'a Path,
-    /// The file at the path. It may have been rotated by now; it and newer files are read later.
+    /// The file at the log's path. It may have been rotated by now, in which case it and all newer files are
+    /// read later.
     pub current: Option<(FileId, &'a File)>,
     /// Rotated files that are read now. Compressed ones have no file here.
     pub open: Vec<(FileId, Option<&'a File>)>,
@@ -106,10 +117,10 @@ struct Sibling {
     head: OnceCell<Vec<u8>>,
 }
 
-/// Part of a rotated file that was read.
+/// The part of a rotated file that has been read.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum ReadPart {
-    /// The file is read now.
+    /// The file is being read now, or is the archive of such a file.
     Open,
     /// Everything before this offset.
     Until(u64),
@@ -125,8 +136,9 @@ impl LogState<'_> {
     /// that holds its content now. The other files are unread unless the [`Horizon`] marks them as old. Names
     /// only help to put them in order.
     pub fn rotated_files(&self) -> RotatedFiles {
-        // The current file's time is read before the listing, so no file that is rotated later can be older.
-        // A time in the future is ignored.
+        // `pending_ns` is the time up to which the horizon may advance: the modification time of the oldest
+        // file that still has to be read. It starts with the current file's time, which is taken before the
+        // listing, so no file that is rotated later can be older. A time in the future is ignored.
         let metadata = self.current.and_then(|(_, file)| file.metadata().ok());
         let modified = metadata.as_ref().and_then(|file| file.modified().ok());
         let mut pending_ns = modified.filter(|time| time.elapsed().is_ok()).map_or(0, unix_ns);
@@ -160,6 +172,8 @@ impl LogState<'_> {
             };
             if is_packed(&sibling.path) || offset < sibling.length {
                 pending_ns = pending_ns.min(unix_ns(sibling.modified));
+                // Leave out files that are already being read, and a copy of the current file that is still
+                // being made.
                 if sibling
                     .read
                     .map_or_else(|| !self.is_copy_of_current(&sibling), |read| read != ReadPart::Open)
@@ -183,7 +197,8 @@ impl LogState<'_> {
             sibling.read.is_none()
                 && !self.known.iter().any(|(id, position)| *id == sibling.id && sibling.has_read(position))
         });
-        // A new file can have the same short text as an old one, so each mark counts once, and first for the old files.
+        // A mark is an entry of `Horizon::skipped`. A new file can have the same short text as an old one, so
+        // each mark is used only once, and the oldest files are matched first.
         siblings.sort_by_key(|sibling| sibling.modified);
         let (mut marks, mut horizon) = (self.horizon.skipped.clone(), Horizon::default());
         for sibling in siblings {
@@ -211,9 +226,13 @@ impl LogState<'_> {
         horizon
     }
 
-    /// Returns the rotated files of this log, oldest first. A file whose name could also belong to another log is included only
-    /// in two cases: a file with the same naming scheme has content of this log, or no file has such content and this one was
-    /// last written just before the current file was created. The other files are returned second.
+    /// Returns the rotated files of this log, oldest first, and separately the siblings that may belong to
+    /// another log.
+    ///
+    /// A file with an ambiguous name, such as `worker-1.log`, counts as a rotation in only two cases:
+    ///
+    /// - A file with the same naming scheme has content of this log.
+    /// - No file has such content, and this one was last written just before the current file was created.
     fn own_siblings(&self) -> (Vec<Sibling>, Vec<Sibling>) {
         let is_own = |(id, position): &&(FileId, &FilePosition)| {
             !is_rotated_name_of(self.path, position.real_path()) && !self.is_unmoved(*id, position)
@@ -254,8 +273,9 @@ impl LogState<'_> {
         self.open.iter().any(|(open, _)| *open == id) || (self.reader_elsewhere)(id).is_some()
     }
 
-    /// Whether `sibling` lies beside the log, is not followed under its own name, and was last written between the last read and the
-    /// creation of the current file. Then the known text was probably rotated away, or the log was empty.
+    /// Whether `sibling` is in the log's folder, has no position under its own name, and was last written
+    /// between the last read and the creation of the current file. In that case the known text was probably
+    /// rotated away, or the log was empty.
     fn has_ended_unseen(&self, sibling: &Sibling) -> bool {
         sibling.path.parent() == self.path.parent()
             && !self.known.iter().any(|(_, position)| position.path == sibling.path)
@@ -278,7 +298,7 @@ impl LogState<'_> {
                 None => elsewhere.push((*id, *position)),
             }
         }
-        // A position holds for its file, whichever log has read it.
+        // A position is valid for its file, no matter which log stored it.
         for sibling in siblings.iter_mut().filter(|sibling| sibling.read != Some(ReadPart::Whole)) {
             for position in self.positions.of_file(sibling.id) {
                 if sibling.has_read(position) && position.has_head(sibling.head()) {
@@ -286,6 +306,7 @@ impl LogState<'_> {
                 }
             }
         }
+        // An archive counts as open while its removed original is still being read.
         let related = LazyCell::new(self.related_files);
         for sibling in
             siblings.iter_mut().filter(|sibling| sibling.read.is_none() && is_packed(&sibling.path))
@@ -311,7 +332,8 @@ impl LogState<'_> {
         self.is_current(id, position) && self.current.is_some_and(|(_, file)| position.matches(file))
     }
 
-    /// Whether `position` was in the file at the path. `position` was stored for the file `id`.
+    /// Whether `position`, which was stored for the file `id`, refers to the current file. Its text may since
+    /// have been truncated away.
     fn is_current(&self, id: FileId, position: &FilePosition) -> bool {
         self.current.is_some_and(|(current, file)| id == current && !position.is_older_than(file))
     }
@@ -325,25 +347,27 @@ impl LogState<'_> {
     }
 }
 
-/// Finds the sibling that now has the text of `position`, and returns its id with the position in it. With
-/// `is_cut`, the former file was copied and truncated; otherwise it is gone.
+/// Finds the sibling that now has the text of `position`, and returns its id with the position in it.
+/// `is_cut` means that the former file was copied and truncated; otherwise that file is gone.
 fn move_position(
     siblings: &mut [Sibling],
     position: &FilePosition,
     is_cut: bool,
 ) -> Option<(FileId, FilePosition)> {
-    // The copy can have a position of its own, which is a later one.
+    // If the copy already has a position of its own, that position is the later one, and stays.
     if is_cut && siblings.iter().any(|sibling| sibling.read.is_some() && sibling.find(position).is_some()) {
         return None;
     }
     let last = siblings.len().checked_sub(1)?;
     let mut unread: Vec<_> =
         siblings.iter_mut().enumerate().filter(|(_, sibling)| sibling.read.is_none()).collect();
-    // Several files can have the same short text. Each of them takes one position, and an archive keeps the time of its original.
+    // Several files can have the same short text, and each of them takes one position. Try first those whose
+    // modification time matches the position, because an archive keeps the time of its original.
     unread.sort_by_key(|(_, sibling)| unix_ns(sibling.modified) != position.read_ns);
     let (sibling, position) = unread.into_iter().find_map(|(at, sibling)| {
         let found = sibling.find(position).or_else(|| {
-            // Lines that were written while the log was copied are not in the copy.
+            // Lines that were written while the log was being copied are not in the copy, so the newest copy
+            // may end before the position. It then counts as read to its end.
             let is_part = is_cut && at == last && sibling.is_part_before(position);
             let end = is_part.then(|| FilePosition::in_file(&position.path, &sibling.file, sibling.length));
             end?.ok().map(|end| FilePosition { order: position.order, spacing: position.spacing, ..end })
@@ -379,7 +403,7 @@ impl Sibling {
         self.read = Some(if position.is_complete { ReadPart::Whole } else { ReadPart::Until(offset) });
     }
 
-    /// The position in this file, if it has the text before `position`.
+    /// Returns `position` transferred to this file, if this file contains the text that precedes it.
     fn find(&self, position: &FilePosition) -> Option<FilePosition> {
         if position.offset == 0 || !position.has_head(self.head()) {
             return None;
@@ -436,6 +460,8 @@ impl Sibling {
         Some(FilePosition::new(Path::new(""), text.len() as u64, head, tail, 0))
     }
 
+    /// Whether this file has the content that `mark` was made from, with nothing appended. A mark at
+    /// `MARK_BYTES` only requires the same beginning.
     fn has_mark(&self, mark: &FilePosition) -> bool {
         self.find(mark).is_some_and(|found| {
             let is_end = if is_packed(&self.path) { found.is_complete } else { self.length == mark.offset };
@@ -515,8 +541,8 @@ fn without_copies(mut siblings: Vec<Sibling>) -> Vec<Sibling> {
 
 /// Sorts the rotated files of the log at `path` by the times of their last writes, because loggers count in either direction.
 ///
-/// An archive can have the time of its compression, which some programs delay until the next rotation. So its text is also older than
-/// the plain file that follows it by name.
+/// An archive may carry the time of its compression, which some programs delay until the next rotation. Its
+/// time is therefore capped at that of the next plain file in name order, and it sorts before that file.
 fn oldest_first(path: &Path, mut siblings: Vec<Sibling>) -> Vec<Sibling> {
     siblings.sort_by_cached_key(|sibling| customary_order(path, &sibling.path));
     let mut next_plain = None;

@@ -1,8 +1,11 @@
 //! Decides when a follower searches for files and when it reads each log.
 //!
 //! A log is idle until a file system notification names it. It is polled only while it has a deadline, or
-//! while notifications are unavailable or too frequent. A periodic check reads all idle logs, and so finds
-//! those whose file system sends no notifications.
+//! while notifications are unavailable or too frequent.
+//!
+//! `FileFollower::run` is the main loop. A *check* runs periodically and reads all idle logs, which reveals
+//! those whose file system sends no notifications. A *search* looks for new files: after a change in a
+//! folder, and with some of the checks.
 
 use super::folder_watch::{FolderWatch, News};
 use super::folders::SearchedFolders;
@@ -17,9 +20,9 @@ use std::time::{Duration, Instant};
 
 /// Shortest time between two searches for new files.
 const SEARCH_PAUSE: Duration = Duration::from_secs(1);
-/// While nothing changes, only one of this many checks includes a search.
+/// While nothing changes, only one in this many checks includes a search.
 const CHECKS_PER_SEARCH: u64 = 30;
-/// Closed files are many, so they are polled this many times less often.
+/// There can be many closed files, so their longest polling interval is multiplied by this factor.
 const CLOSED_FACTOR: u32 = 4;
 /// A log with fewer unread bytes has no backlog, and can wait for a larger batch.
 const BACKLOG_BYTES: u64 = 64 << 10;
@@ -130,14 +133,15 @@ impl Schedule {
     /// Computes the schedule of the log at `path` after it was read.
     fn next_turn(&self, path: &Path, log: &Log, has_read: bool) -> Turn {
         let (FileTimes { poll_min, poll_max, search }, now) = (self.times, Instant::now());
+        // If a periodic check found lines, no notification announced them, so the log must be polled.
         let is_silent = log.turn.is_silent || (log.turn.is_check && has_read);
         let is_near_end = |file: &OpenFile| file.lag_bytes.is_some_and(|bytes| bytes < BACKLOG_BYTES);
         let has_caught_up =
             has_read && log.rotated.is_empty() && log.current.as_ref().is_some_and(is_near_end);
         let slower = log.turn.pause.max(poll_min) * 2;
         let pause = if has_read {
-            // One immediate extra read notices a rotation at once. More would chase a busy writer line by
-            // line.
+            // After catching up, read once more immediately, to notice a rotation at once. Further immediate
+            // reads would chase a busy writer line by line.
             Some(if has_caught_up && log.turn.has_caught_up { poll_min } else { Duration::ZERO })
         } else if !log.failure.is_empty() {
             Some(search)
@@ -238,6 +242,8 @@ impl FileFollower {
         self.note_news(news);
     }
 
+    /// Records the changes in `news`, and schedules each log that it names for `poll_min` after its last read
+    /// at the latest.
     fn note_news(&mut self, news: News) {
         let schedule = &mut self.schedule;
         schedule.has_new_names |= news.has_new_names;
@@ -264,6 +270,7 @@ impl FileFollower {
         self.schedule.note_check()
     }
 
+    /// Makes every log that is waiting for a notification due now.
     fn check_resting_logs(&mut self) {
         let now = Instant::now();
         for log in self.logs.values_mut().filter(|log| log.turn.next_look.is_none()) {

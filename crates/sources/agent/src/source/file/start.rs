@@ -1,4 +1,11 @@
-//! Finds the offset at which reading a file begins.
+//! Finds the offset at which reading a file begins. `FileFollower::start_of` uses the first of these that
+//! applies:
+//!
+//! - a position stored for the same inode, if the content still matches;
+//! - the last position of the same path, if the content matches;
+//! - the position of a log of which the file is a rotated copy;
+//! - 0, if an earlier file at this path was read;
+//! - another collector's offset, the end of the file if the job skips old text, or else 0.
 
 use super::position::{self, FileId, FilePosition};
 use super::{FileFollower, FileLabels, names};
@@ -49,6 +56,8 @@ impl FileFollower {
         if originals.iter().any(|log| is_read(log) && position::is_start_of(file, log)) {
             return None;
         }
+        // The file is a copy if it contains the text before one of an original's positions, and that original
+        // has either lost this text or begins with the whole file.
         let is_copy = |(_, position): &(FileId, &FilePosition)| {
             let is_newest =
                 || self.known.last_of_log(&position.path).is_some_and(|(_, last)| last == *position);
@@ -73,8 +82,8 @@ impl FileFollower {
         }
     }
 
-    /// Finds out where reading begins in a compressed file without a position. `filelog` skips the text that it has read before
-    /// the rotation.
+    /// Returns the offset at which to start reading a compressed file that has no position. With `filelog`,
+    /// the text that was read before the rotation is skipped.
     pub(super) fn start_of_compressed(
         &self,
         path: &Path,

@@ -1,4 +1,8 @@
 //! Resumes a log where another collector stopped, even if the log has been rotated since.
+//!
+//! Promtail and Alloy store an offset by path, and `place_by_path` uses file times to find the file that it
+//! refers to. The OpenTelemetry Collector identifies a file by its first bytes, and a Docker cursor is a
+//! time; `place_by_content` handles both.
 
 use super::old::OldPosition;
 use super::position::{self, FileId, FilePosition};
@@ -59,7 +63,8 @@ impl FileFollower {
         Some(0)
     }
 
-    /// Returns the offset in the text of the compressed `file` behind the lines that Promtail or Alloy has read.
+    /// Returns the offset in the decompressed text of `file` after the lines that Promtail or Alloy has read.
+    /// For compressed files, their position is a number of lines.
     pub(super) fn take_over_compressed(
         &self,
         path: &Path,
@@ -121,7 +126,8 @@ impl FileFollower {
         former.filter(has_offset).map_or(OldPlace::Gone, |file| OldPlace::Rotated(file, old.value))
     }
 
-    /// Finds the newest file of the log with text that was read, by the Collector's first bytes or by the cursor of a container.
+    /// Finds the newest file of the log that the other collector had begun to read. It is recognised by the
+    /// time in a container's cursor, or else by the first bytes that the Collector stored.
     fn place_by_content(&self, path: &Path) -> Option<OldPlace> {
         let imported = self.job.imported();
         let has_containers = !self.targets.config().docker_sd_configs.is_empty();

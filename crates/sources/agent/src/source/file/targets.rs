@@ -1,4 +1,9 @@
-//! Files of a job: those that its settings name, and those of pods and containers on this host.
+//! Finds the files of a job: those that its settings name, and those of pods and containers on this host.
+//!
+//! A *target* is a set of labels whose `__path__` is a file, a folder or a glob pattern. `Targets::search`
+//! collects the targets from the settings and from discovery (`groups`), relabels them, and expands each
+//! `__path__` (`files_of`). `admit` then applies the exclusions, the age limit and the per-file rules. The
+//! resulting `Survey` also says why the other files were left out.
 
 use super::containers::{Containers, FileLabels, ID, streams_of};
 use super::folders::folder_of;
@@ -80,7 +85,7 @@ impl Targets {
     /// Reads the settings of a job.
     ///
     /// # Errors
-    /// [`base::ErrorKind::Invalid`] for a wrong rule of relabelling, a wrong pattern or a file without a path.
+    /// `base::ErrorKind::Invalid` for an invalid relabelling rule or pattern, or a target without a path.
     pub fn new(config: &LogSourceConfig) -> Result<Self> {
         let (job_name, mut exclude) = (config.job_name.clone(), Vec::new());
         let filelog = if let Some(Input::Files(filelog)) = Input::of(config)? { Some(filelog) } else { None };
@@ -185,7 +190,8 @@ impl Targets {
         self.config.static_configs.iter().filter_map(|group| Some(group.labels.0.get(PATH)?.as_str()))
     }
 
-    /// The values of `__path__` after relabelling, except those of pods and containers, whose runtimes replace a rotated file at once.
+    /// Returns the values of `__path__` after relabelling. Pods and containers are left out, because their
+    /// runtimes replace a rotated file at once.
     pub(super) fn file_patterns(&self) -> BTreeSet<String> {
         let groups = self.config.static_configs.iter().cloned().chain(self.listed_groups());
         let pattern = |mut labels: LabelsBuilder| {
@@ -199,7 +205,8 @@ impl Targets {
         self.static_patterns().any(|pattern| PathPattern::new(pattern).matches(path))
     }
 
-    /// The containers whose logs only the daemon can read, by their ids, with the labels of stdout and stderr unless a rule drops them.
+    /// Returns the containers whose logs can only be read through the Docker daemon, keyed by id. Each has
+    /// the labels for stdout and stderr, or `None` for a stream that a rule drops.
     pub(crate) fn find_in_daemon(&self) -> BTreeMap<String, [Option<Labels>; 2]> {
         let mut found = BTreeMap::<String, [Option<Labels>; 2]>::new();
         for mut container in self.containers.iter().flat_map(Containers::find_in_daemon) {
@@ -224,7 +231,8 @@ impl Targets {
         self.search(&MissingLogs::new()).found
     }
 
-    /// Returns the files that are there now, with the matching logs among `missing`.
+    /// Returns the files that exist now. The logs in `missing` that match a target are included as if they
+    /// existed.
     pub(super) fn search(&self, missing: &MissingLogs) -> Survey {
         let mut survey = self.matching_files(missing);
         let Survey { found, numbered, left_out, .. } = &mut survey;
@@ -240,7 +248,8 @@ impl Targets {
         survey
     }
 
-    /// Like [`Self::find`] for a single search, which warns of each pattern without a match.
+    /// Like `Self::find`, but also warns about each pattern that matches no file. It is meant for a one-off
+    /// search.
     pub(crate) fn find_and_warn(&self) -> FoundFiles {
         let survey = self.search(&MissingLogs::new());
         self.warn_of_unmatched(&survey.unmatched);
@@ -342,7 +351,7 @@ impl Targets {
         let age_max = self.config.ignore_older_than.duration();
         match verdict {
             Verdict::LeftOut(reason) => Err(reason),
-            // The rotated files of an excluded log have its text.
+            // The rotated files of an excluded log contain its text, so they are excluded too.
             Verdict::Numbered if relabel(&path.with_extension("")).is_none() => Err(Reason::Excluded),
             _ if !age_max.is_zero() && rests_for(path, age_max) => Err(Reason::TooOld),
             _ => relabel(path).ok_or(Reason::Excluded),
@@ -415,7 +424,7 @@ impl Targets {
         listed.values().flat_map(|(groups, _)| groups.iter().cloned()).collect()
     }
 
-    /// Files that `pattern` names: itself, all files below a folder, or those that match.
+    /// Returns the files that `pattern` matches or, if it names a folder, all files below it.
     fn files_of(&self, pattern: &str) -> Vec<(PathBuf, Verdict)> {
         let mut files = Vec::new();
         let path = Path::new(pattern);
@@ -449,7 +458,7 @@ impl Targets {
     }
 }
 
-/// A value of `__path__`, for paths that need not exist.
+/// A parsed value of `__path__`, which can be matched against paths that need not exist.
 pub struct PathPattern {
     /// All matches begin with this.
     prefix: PathBuf,
@@ -475,6 +484,8 @@ impl PathPattern {
         path.starts_with(&self.prefix) && self.globs.as_ref().is_none_or(matches)
     }
 
+    /// Returns the paths in `logs` that match. The map is sorted, so only the range under `prefix` is
+    /// scanned.
     fn select(&self, logs: &MissingLogs) -> Vec<PathBuf> {
         let paths = logs.range(self.prefix.clone()..).map(|(path, _)| path);
         paths
@@ -495,7 +506,7 @@ fn labels_of_group(group: StaticLogsConfig) -> LabelsBuilder {
     labels
 }
 
-/// The name by which people know the container with these labels, before relabelling.
+/// Returns the name of a container for display, from its labels before relabelling.
 fn display_name(labels: &LabelsBuilder) -> Option<String> {
     if let Some(name) = labels.get("__meta_docker_container_name") {
         return Some(name.trim_start_matches('/').to_owned());
@@ -568,7 +579,8 @@ pub(super) fn alternatives(pattern: &str) -> Vec<String> {
     found
 }
 
-/// Splits the text behind an opening brace into its choices and the text behind its closing brace. Choices may have braces too.
+/// Splits the text after an opening brace into its choices and the text after the closing brace. Choices may
+/// contain braces: `a,{b,c}}.log` gives the choices `a` and `{b,c}`, and the rest `.log`.
 fn split_choices(text: &str) -> Option<(Vec<&str>, &str)> {
     let (mut choices, mut start, mut depth) = (Vec::new(), 0, 0_usize);
     for (at, letter) in text.char_indices() {
@@ -588,7 +600,8 @@ fn split_choices(text: &str) -> Option<(Vec<&str>, &str)> {
     None
 }
 
-/// Converts a pattern of Promtail for [`glob`]: `[^a]` is `[!a]`, `**` beside other characters is `*`, and a final `**` is `**/*`.
+/// Converts a Promtail pattern to the syntax of the `glob` crate. `[^a]` becomes `[!a]`, `**` next to other
+/// characters becomes `*`, and a final `**` becomes `**/*`.
 fn as_glob(pattern: &str) -> String {
     let part = |part: &str| {
         let mut part = part.replace("[^", "[!");

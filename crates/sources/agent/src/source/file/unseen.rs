@@ -1,4 +1,7 @@
-//! Finds the logs that were never seen and have no file at their path, by the files that are named like their rotations.
+//! Finds logs that the job has never seen, and of which only rotated files exist.
+//!
+//! For example, the pattern `*.log` matches nothing if `app.log` was rotated to `app.log.1` and has not been
+//! recreated. The name `app.log.1` still reveals the log `app.log`, whose unread text can then be found.
 
 use super::FileFollower;
 use super::names::{doubtful_scheme, has_rotated_ending, is_packed, logs_around, logs_before};
@@ -37,9 +40,12 @@ impl FileFollower {
         has_unseen
     }
 
+    /// Returns the logs that should be followed from now on. `rotations` has pairs of a log and a file that
+    /// is named like its rotation.
     fn unseen_logs(&self, rotations: Vec<(PathBuf, PathBuf)>) -> BTreeSet<PathBuf> {
         let followed: HashSet<&PathBuf> =
             self.known.logs().chain(self.horizons.keys()).chain(self.logs.keys()).collect();
+        // For each file name, the latest time at which a followed log of that name was read, in any folder.
         let mut read_ns_by_name = HashMap::new();
         for log in &followed {
             let read_ns = self.known.last_of_log(log).map_or(self.since_ns, |(_, last)| last.read_ns);
@@ -54,6 +60,8 @@ impl FileFollower {
                 |other: &PathBuf| !is_numbered(other) && (followed.contains(other) || other.is_file());
             // The horizon marks where an old file ends, in case it grows and the job skips old text.
             let needs_mark = self.skipped_until_ns.is_some() && is_numbered(&file);
+            // Skip a file that is old, is followed as a log itself, may belong to a followed or existing log,
+            // or is neither text nor an archive.
             if (modified_ns < self.horizon_of(&log, true).since_ns && !needs_mark)
                 || (followed.contains(&file) && !is_numbered(&file))
                 || logs_around(&file).iter().any(is_log)
@@ -84,7 +92,8 @@ fn log_of(file: &Path, is_log: impl Fn(&Path) -> bool) -> Option<PathBuf> {
     logs_before(file).into_iter().find(|log| is_log(log) && doubtful_scheme(log, file).is_none())
 }
 
-/// Pairs of a path that `pattern` matches, and a file that is clearly named like its rotation.
+/// Returns pairs of a log path that matches `pattern`, and an existing file that is clearly named like its
+/// rotation.
 fn rotations_of(pattern: &str) -> Vec<(PathBuf, PathBuf)> {
     let (is_folder, paths) = (Path::new(pattern).is_dir(), PathPattern::new(pattern));
     let is_log = |path: &Path| paths.matches(path) && !(is_folder && has_rotated_ending(path));

@@ -1,6 +1,8 @@
-//! Notifications of the file system about changes in folders.
+//! Delivers file system notifications about changes in folders to the jobs that watch them.
 //!
-//! Linux allows a user only 128 inotify instances, so all jobs share one. Opening and reading a file causes no notification.
+//! Linux allows a user only 128 inotify instances, so all jobs share one `Notifier`. Each job has a
+//! `Subscription` with an inbox, in which events are merged by path until the job takes them. Opening and
+//! reading a file causes no notification.
 
 use notify::event::ModifyKind;
 use notify::{ErrorKind, Event, EventKind, EventKindMask, PathOp, RecommendedWatcher, Watcher, WatcherKind};
@@ -153,6 +155,8 @@ impl Subscription {
         let (accepted, mut failed): (Vec<_>, Vec<_>) =
             folders.into_iter().partition(|folder| self.add(folder));
         let mut operations: Vec<_> = accepted.into_iter().map(PathOp::watch_non_recursive).collect();
+        // `update_paths` stops at the first failure. Continue with the remaining folders, unless the error is
+        // not specific to one folder or the kernel's limit of watches is reached.
         while let Err(error) = watcher.update_paths(operations) {
             let is_gone = match &error.source.kind {
                 ErrorKind::PathNotFound => true,

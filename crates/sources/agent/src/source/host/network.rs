@@ -5,8 +5,8 @@ use crate::source::kernel::{entries, hexadecimal, number, numbers, word};
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
-/// The counters that node exporter and its dashboards use, by protocol. `InErrors` is always included in
-/// addition.
+/// The counters that node exporter and its dashboards use, by protocol. `InErrors` is also included for every
+/// protocol.
 const NETSTAT: [(&str, &str); 9] = [
     ("Icmp", "InMsgs OutMsgs"),
     ("Icmp6", "InMsgs OutMsgs"),
@@ -30,7 +30,7 @@ const TRAFFIC: [(&str, [&str; 8]); 2] = [
     ("transmit", ["bytes", "packets", "errs", "drop", "fifo", "colls", "carrier", "compressed"]),
 ];
 
-/// Files of a device in `/sys/class/net`, and their metrics after `node_network_`.
+/// Files of a device in `/sys/class/net`, with their metric names without the prefix `node_network_`.
 const LINK_FILES: [(&str, &str); 16] = [
     ("addr_assign_type", "address_assign_type"),
     ("carrier", "carrier"),
@@ -50,7 +50,7 @@ const LINK_FILES: [(&str, &str); 16] = [
     ("type", "protocol_type"),
 ];
 
-/// States of TCP, from the number 1 on.
+/// Names of the TCP states, in the order of the kernel's state numbers, which start at 1.
 const TCP_STATES: &str =
     "established syn_sent syn_recv fin_wait1 fin_wait2 time_wait close close_wait last_ack listen closing";
 
@@ -88,6 +88,7 @@ pub fn links(samples: &mut Samples, host: &Host) {
         let facts = ["operstate", "address", "broadcast", "duplex", "ifalias"]
             .map(|file| (file, word(folder.join(file))));
         samples.add("node_network_up", &labels, f64::from(facts[0].1 == "up"));
+        // Bit 0 of the flags is `IFF_UP`.
         let is_enabled = number(folder.join("flags")).is_some_and(|flags| flags as u64 & 1 == 1);
         let mut labels = vec![labels[0], ("adminstate", if is_enabled { "up" } else { "down" })];
         labels.extend(facts.iter().map(|(name, value)| (*name, value.as_str())));
@@ -160,7 +161,7 @@ pub fn sockets(samples: &mut Samples, host: &Host) {
     }
 }
 
-/// Packets that each processor has taken from the devices.
+/// Adds the per-CPU packet processing statistics from `/proc/net/softnet_stat`.
 pub fn backlogs(samples: &mut Samples, host: &Host) {
     for (at, line) in host.paths.network_text("softnet_stat").lines().enumerate() {
         let values: Vec<f64> = line.split(' ').map_while(hexadecimal).collect();

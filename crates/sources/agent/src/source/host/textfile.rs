@@ -11,10 +11,11 @@ use wire::exposition::{
     Description, ExpositionFormat, ExpositionVisitor, HistogramForm, Sample, SampleValue,
 };
 
-/// Largest file. Others are an error.
+/// Maximum size of a file. A larger file is reported as an error.
 const FILE_BYTES_MAX: u64 = 16 << 20;
 
-/// Adds the metrics of all files `*.prom` in the folder of the settings. A damaged file adds nothing.
+/// Adds the metrics of all `*.prom` files in the configured folder. A damaged file adds no samples, and sets
+/// `node_textfile_scrape_error`.
 pub fn add_all(samples: &mut Samples, host: &Host) {
     let folder = &host.textfile_directory;
     let entries = std::fs::read_dir(folder);

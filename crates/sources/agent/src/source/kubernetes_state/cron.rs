@@ -1,4 +1,7 @@
-//! The next run of a CronJob, by the rules of Kubernetes' controller.
+//! Computes the next run of a CronJob, by the rules of the Kubernetes controller.
+//!
+//! `Schedule::parse` turns each of the five cron fields into a bit set. `next_second` then finds the first
+//! matching date, and scans its minutes in the schedule's time zone.
 
 use super::metric::{Point, text};
 use base::unit::Period;
@@ -8,7 +11,7 @@ use serde_json::Value;
 
 const MONTHS: &str = "jan feb mar apr may jun jul aug sep oct nov dec";
 const WEEKDAYS: &str = "sun mon tue wed thu fri sat";
-/// The controller gives up after five years, as for 30 February.
+/// The controller stops searching after five years, for example for a schedule on 30 February.
 const SEARCH_DAYS: usize = 5 * 366;
 /// Marks a field that is `*` or `?`.
 const ANY: u64 = 1 << 63;
@@ -20,6 +23,8 @@ enum Schedule {
     Fields([u64; 5], TimeZone),
 }
 
+/// Returns the Unix time of the job's next run. There is no point if the job is suspended or has no valid
+/// next run.
 pub fn next_time(_: &Value, job: &Value) -> Vec<Point> {
     let last = job["status"]["lastScheduleTime"].as_str().or(job["metadata"]["creationTimestamp"].as_str());
     let last = last.filter(|_| job["spec"]["suspend"] != true);
@@ -27,6 +32,7 @@ pub fn next_time(_: &Value, job: &Value) -> Vec<Point> {
     next.map(|second| Point::new(&[], second as f64)).into_iter().collect()
 }
 
+/// Returns a point with the value 1 if the job's schedule cannot be parsed, and otherwise none.
 pub fn invalid(_: &Value, job: &Value) -> Vec<Point> {
     Schedule::parse(&job["spec"]).is_none().then(|| Point::new(&[], 1.0)).into_iter().collect()
 }
@@ -77,6 +83,7 @@ impl Schedule {
             Self::Fields(fields, zone) => (*fields, zone),
         };
         let has = |bits: u64, value: i8| (bits >> value) & 1 == 1;
+        // As in cron, if both the day of the month and the weekday are restricted, either one may match.
         let is_due = |date: &civil::Date| {
             let (day, weekday) =
                 (has(days, date.day()), has(weekdays, date.weekday().to_sunday_zero_offset()));
@@ -86,6 +93,7 @@ impl Schedule {
         let dates = std::iter::successors(Some(zone.to_datetime(last).date()), |date| date.tomorrow().ok());
         dates.take(SEARCH_DAYS).filter(is_due).find_map(|date| {
             let start = date.to_zoned_datetime(zone.clone()).ok()?.timestamp().as_second();
+            // A day has 25 hours when daylight saving time ends.
             let seconds = (0..25 * 60).map(|minute| start + minute * 60);
             seconds.filter(|second| *second > last.as_second()).find(|second| {
                 let local = Timestamp::from_second(*second).map(|time| zone.to_datetime(time));
@@ -97,7 +105,8 @@ impl Schedule {
     }
 }
 
-/// The bits of a field such as `1-5,*/10`. `names` stand for the values from `min` on.
+/// Parses a field such as `1-5,*/10` into a set with one bit for each allowed value. `names` lists the names
+/// of the values, starting at `min`.
 fn parse_field(field: &str, min: usize, max: usize, names: &str) -> Option<u64> {
     let value = |word: &str| {
         let named = names.split_whitespace().position(|name| name.eq_ignore_ascii_case(word));

@@ -1,7 +1,12 @@
-//! Positions in the log of a container. The API has no offsets: it returns all lines from a whole second on.
+//! Positions in the log of a container. The API has no offsets: it returns all lines from a given whole
+//! second onwards.
 //!
-//! Several lines can share a timestamp, and lines of stdout and stderr can be out of order. A position is therefore the newest
-//! timestamp seen, with the number of lines read since the first line that had this timestamp.
+//! Several lines can share a timestamp, and lines of stdout and stderr can be out of order. A position is
+//! therefore the newest timestamp seen, with the number of lines read since the first line that had this
+//! timestamp.
+//!
+//! For example, after lines with the times 5, 7, 6 and 7 ns, the position is `7+3`. In the next response,
+//! `Resumption` skips everything before the first line with the time 7, and three lines from there on.
 
 use base::unit::SECOND_NS;
 use std::fmt;
@@ -41,7 +46,7 @@ impl Position {
         Some(Self { newest_ns: time.parse().ok()?, lines: lines.parse().ok()? })
     }
 
-    /// Moves behind the next line.
+    /// Advances past the next line, which has the time `ts_ns`.
     pub fn advance(&mut self, ts_ns: i64) {
         if ts_ns > self.newest_ns || ts_ns < self.oldest_ns() {
             *self = Self::at(ts_ns);
@@ -85,7 +90,7 @@ impl Resumption {
         Self { position: Some(position), counted: 0, undecided: Vec::new(), undecided_bytes: 0 }
     }
 
-    /// Takes the next line of the answer, and adds the lines to `new` that are now known to be new.
+    /// Processes the next line of the response, and appends to `new` the lines that are now known to be new.
     pub fn take(&mut self, line: Line, new: &mut Vec<Line>) {
         let Some(position) = self.position else { return new.push(line) };
         let is_counted = self.counted > 0 || line.ts_ns == position.newest_ns;

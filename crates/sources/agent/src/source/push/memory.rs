@@ -1,4 +1,8 @@
-//! The memory budget that all push ports share. A push reserves before it allocates: for its body as sent, decompressed and decoded.
+//! The memory budget that all push ports share.
+//!
+//! A push reserves memory before it allocates it. Its `Reservation` is resized at each step: while the body
+//! arrives (`read`), for decompression (`unpack`) and for decoding (`hold_decoded`). A push that can never
+//! fit is rejected with 413. If it only has to wait for other pushes, it is rejected with 503.
 
 use super::unavailable;
 use agent_config::AgentLimitsConfig;
@@ -30,9 +34,9 @@ const JSON_ITEM_BYTES: u64 = 96;
 /// Sizes of a budget.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct PushLimits {
-    /// All pushes together.
+    /// Budget for all pushes together.
     shared_bytes: u64,
-    /// One push. If this is more than `shared_bytes`, such large pushes are taken one at a time.
+    /// Limit for a single push. If it exceeds `shared_bytes`, pushes that large are accepted one at a time.
     single_bytes: u64,
 }
 
@@ -190,11 +194,12 @@ impl Reservation {
                 }
             };
             length += part.len() as u64;
-            // The rest of a rejected body is discarded, because a client that is still sending would not see the answer.
+            // The rest of a rejected body is read and discarded, because a client that is still sending would
+            // not see the response.
             if refusal.is_some() {
                 continue;
             }
-            // The buffer doubles.
+            // The buffer grows by doubling, but not beyond the announced length.
             let capacity = if announced > 0 {
                 length.next_power_of_two().min(announced.max(length))
             } else {
@@ -224,12 +229,13 @@ impl Reservation {
             return self.hold(body.len() as u64).map(|()| body);
         }
         let body_bytes = body.len() as u64;
-        // The room is halved, because a growing buffer briefly exists twice.
+        // Only half of the remaining limit is usable, because a growing buffer briefly exists twice.
         let fitting_bytes = self.memory.0.lock().limits.single_bytes.saturating_sub(body_bytes) / 2;
         let (mut guess_bytes, mut room_bytes) = (body_bytes.max(16 << 10) * GROWTH, 0);
         loop {
-            // The decompressed size is unknown in advance, so the limit grows with each attempt. The free memory is tried first,
-            // so that a guess that is too high does not cause a 503.
+            // The decompressed size is unknown in advance, so each attempt allows more room. The guess is
+            // capped at the free memory, so that one that is too high does not cause a 503. The cap is
+            // dropped once the free memory is at most a quarter more than the previous attempt had.
             guess_bytes = guess_bytes.saturating_mul(GROWTH);
             let free_bytes = self.free_bytes().saturating_sub(body_bytes) / 2;
             let tried_bytes = if free_bytes > room_bytes + room_bytes / 4 {
@@ -264,9 +270,11 @@ impl Reservation {
         let bytes = message.len() as u64;
         let most = bytes * DECODED_BYTES_PER_BYTE as u64;
         let decoded_bytes = match format {
-            // Series are read one by one, and their new request reserves as it grows.
+            // Series are decoded one at a time, and the request that is built from them reserves memory as it
+            // grows.
             MessageFormat::RemoteWriteV1 | MessageFormat::RemoteWriteV2 => bytes,
             MessageFormat::LokiJson => {
+                // Each entry has a `[`, and each metadata pair has a `:`, so this is an upper bound.
                 let items = memchr::memchr2_iter(b'[', b':', message).count() as u64;
                 most.min(bytes + items * JSON_ITEM_BYTES)
             }

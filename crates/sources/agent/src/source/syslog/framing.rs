@@ -1,7 +1,10 @@
-//! Splits a TCP stream into messages (RFC 6587): `12 <34>1 - …` with the length in front, or one message in each line.
+//! Splits a TCP stream into syslog messages (RFC 6587). A message either has its length in front, as in `12
+//! <34>1 - …`, or ends with a line break or a zero byte.
 //!
-//! Python's `SysLogHandler` ends each message with a zero byte, and leaves the line breaks of a traceback in it. So a line break ends
-//! a message only once the connection has shown that no zero byte will.
+//! Python's `SysLogHandler` ends each message with a zero byte, and leaves the line breaks of a traceback in
+//! it. A line break therefore ends a message only once it is clear that no zero byte will: the previous
+//! message ended with a line break, a later line starts a new message, or the caller has stopped waiting
+//! (`Framing::stop_waiting`).
 
 /// Maximum number of digits of a length.
 const DIGITS_MAX: usize = 9;
@@ -16,7 +19,8 @@ enum Excess {
     RestOfLine,
 }
 
-/// Finds the same messages however the network divides the stream.
+/// The framing state of one connection. It finds the same messages no matter how the network divides the
+/// stream.
 pub struct Framing {
     bytes_max: usize,
     excess: Excess,
@@ -53,12 +57,13 @@ impl Framing {
         self.is_waiting
     }
 
-    /// Lets line breaks end the messages that have arrived.
+    /// Stops waiting for a zero byte, so that line breaks end the messages that have arrived.
     pub fn stop_waiting(&mut self) {
         self.ends_at_line_breaks |= std::mem::take(&mut self.is_waiting);
     }
 
-    /// The end of the message at the front of `rest`, whose first line ends at `line_end`. `None` if more must arrive first.
+    /// Returns the index of the byte that ends the message at the front of `rest`, whose first line ends at
+    /// `line_end`. Returns `None` if more bytes must arrive first.
     fn end_of_lines(&self, rest: &[u8], line_end: usize) -> Option<usize> {
         if self.ends_at_line_breaks
             || self.raw_delimiter.is_some()
@@ -71,6 +76,7 @@ impl Framing {
         let window = &rest[..rest.len().min(lines_bytes_max.saturating_add(1))];
         let zero = memchr::memchr(0, window);
         let text = &window[..zero.unwrap_or(window.len())];
+        // If a later line starts a new message, this sender separates messages by line breaks.
         if memchr::memchr_iter(b'\n', text).any(|at| has_priority(without_length(&text[at + 1..]))) {
             return Some(line_end);
         }
@@ -96,7 +102,8 @@ impl Framing {
         messages
     }
 
-    /// The next text, which is empty for discarded bytes, and the number of bytes used. `None` if more must arrive first.
+    /// Returns the next message and the number of bytes that it consumes. The message is empty while the rest
+    /// of a truncated one is being discarded. Returns `None` if more bytes must arrive first.
     fn step<'b>(&mut self, rest: &'b [u8]) -> Option<(&'b [u8], usize)> {
         let (used, excess) = match self.excess {
             Excess::None => return self.message(rest),
@@ -135,6 +142,7 @@ impl Framing {
                     self.truncated_count += u64::from(is_too_long);
                     return Some((&rest[..if is_too_long { self.bytes_max } else { end }], end + 1));
                 }
+                // There is no delimiter yet. Wait for one, unless the message is already too long.
                 let text = rest.get(..self.bytes_max).filter(|text| text.len() < rest.len())?;
                 self.truncated_count += 1;
                 self.excess = Excess::RestOfLine;

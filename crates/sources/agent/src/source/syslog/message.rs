@@ -1,4 +1,7 @@
-//! Messages of syslog: RFC 5424 and RFC 3164, recognised by their text.
+//! Parses syslog messages, and detects their format from the text.
+//!
+//! After the priority, `parse` tries RFC 5424 (`new_format`), then Cisco's format (`cisco_format`), and
+//! finally RFC 3164 (`old_format`), which accepts any text.
 
 use crate::stage::label_name;
 use logfile::time::parse as parse_time;
@@ -34,7 +37,8 @@ pub struct Message<'m> {
     pub text: &'m str,
 }
 
-/// Parses a message. Text without a priority is a message, too.
+/// Parses a message. Text without a priority is accepted too, with the facility `user` and the severity
+/// `notice`.
 pub fn parse(text: &str) -> Message<'_> {
     let (priority, rest) = Priority::split(text).unwrap_or((Priority::USER_NOTICE, text));
     let mut message = with_priority(priority);
@@ -92,7 +96,8 @@ fn new_format<'m>(rest: &'m str, message: &mut Message<'m>) -> Option<()> {
     let header = [field()?, field()?, field()?, field()?, field()?];
     let (time, rest) = (header[0], words.next().filter(|rest| !rest.is_empty())?);
     let without_data = rest.strip_prefix('-').filter(|behind| behind.is_empty() || behind.starts_with(' '));
-    // Some senders leave the structured data out, and some write Unix seconds. A header needs either its time or its data.
+    // Some senders omit the structured data, and some write the time as Unix seconds. To count as a header,
+    // the text needs either a time, or a dash in its place and the structured data field.
     let has_time = time.len() >= 10 && time.bytes().take(4).all(|byte| byte.is_ascii_digit());
     if !(has_time || (time.is_empty() && (without_data.is_some() || rest.starts_with('[')))) {
         return None;
@@ -161,7 +166,8 @@ fn host_and_tag<'m>(behind: &'m str, message: &mut Message<'m>) {
     }
 }
 
-/// Whether the text `behind` the `time` continues a header. Some loggers send no header, and their lines begin with a time, too.
+/// Whether the text that follows `time` continues a syslog header. Some loggers send no header, but their
+/// lines also begin with a time.
 fn begins_header(time: &str, behind: &str) -> bool {
     let mut words = behind.split(' ');
     let (first, second) = (words.next().unwrap_or_default(), words.next().unwrap_or_default());
@@ -183,7 +189,7 @@ fn is_cut_name(word: &str) -> bool {
 /// Maximum length of a tag in RFC 3164. rsyslog truncates tags to this length.
 const TAG_BYTES_MAX: usize = 32;
 
-/// Whether `word` is a tag that was cut in its process id, and has lost its colon.
+/// Whether `word` is a tag that was truncated within its process id, and has therefore lost its colon.
 fn is_cut_tag(word: &str) -> bool {
     let is_id = |id: &str| id.trim_end_matches(']').bytes().all(|byte| byte.is_ascii_digit());
     word.len() == TAG_BYTES_MAX && word.split_once('[').is_some_and(|(_, id)| is_id(id))

@@ -1,4 +1,8 @@
-//! Functions that change a field.
+//! The OTTL editors: functions that modify a field.
+//!
+//! Each entry of `FUNCTIONS` has a name, a parameter list and an implementation. `Function::parameters`
+//! explains the notation, such as `=target` for the modified path and `?` for an optional parameter.
+//! Arguments are read by their index in that list.
 
 use super::function;
 use crate::data::UniquePairs;
@@ -122,6 +126,8 @@ fn delete_index<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>) -> Result<Val
     })
 }
 
+/// Reduces a map to `limit` entries. The `priority_keys` are always kept, and any remaining room goes to the
+/// first of the other keys.
 fn limit<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>) -> Result<Value<'a>> {
     let len_max =
         usize::try_from(call.int(1, ctx)?).map_err(|_| Error::invalid("limit: the limit is negative"))?;
@@ -197,7 +203,8 @@ fn flatten<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>) -> Result<Value<'a
     })
 }
 
-/// Builds a flat map from nested maps and lists, joining their keys with dots.
+/// Builds a flat map from nested maps and lists, joining their keys with dots. For example, `{"a": {"b": [1,
+/// 2]}}` becomes `{"a.b.0": 1, "a.b.1": 2}`.
 #[derive(Default)]
 struct Flattener<'a> {
     pairs: UniquePairs<'a>,
@@ -207,6 +214,8 @@ struct Flattener<'a> {
 }
 
 impl<'a> Flattener<'a> {
+    /// Adds `value` under `key`, flattening at most `depth` levels. Stops adding once the text budget is used
+    /// up.
     fn add(&mut self, key: String, value: AnyValue<'a>, depth: i64) {
         match value {
             _ if !text_budget::spend(key.len()) => {}
@@ -250,6 +259,7 @@ fn truncate_all<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>) -> Result<Val
                 continue;
             }
             let mut end = len_max - marker.len();
+            // Move back over UTF-8 continuation bytes, so that no character is split.
             while is_safe && end > 0 && text[end] & 0xc0 == 0x80 {
                 end -= 1;
             }
@@ -260,7 +270,7 @@ fn truncate_all<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>) -> Result<Val
     })
 }
 
-/// New text in place of a match.
+/// The text that replaces a match.
 struct Replacement<'a> {
     text: Cow<'a, str>,
     /// A function that is applied to the new text, such as a hash.
@@ -294,7 +304,7 @@ impl<'a> Replacement<'a> {
         }
     }
 
-    /// `text` with all matches replaced; `None` if there are none.
+    /// Returns `text` with all matches replaced; `None` if there are none, or if the text budget is used up.
     fn in_text(&self, regex: &GoRegex, text: &[u8]) -> Option<Vec<u8>> {
         let (mut out, mut end, mut has_match) = (Vec::new(), 0, false);
         // Capturing groups costs several times as much as finding matches, so it is avoided when the replacement needs none.
@@ -327,7 +337,7 @@ impl<'a> Replacement<'a> {
         has_match.then_some(out)
     }
 
-    /// A text with all matches replaced; `None` if nothing changes.
+    /// Returns the string `old` with all matches replaced; `None` if it is not a string or has no match.
     fn in_value(&self, regex: &GoRegex, old: Value<'a>) -> Option<Value<'a>> {
         let Value::Any(AnyValue::String(old)) = &old else { return None };
         self.in_text(regex, old).map(|new| Value::Any(AnyValue::String(new.into())))

@@ -1,4 +1,5 @@
-//! Functions that read formats of security and web logs: CEF, CLF, ELF and LEEF.
+//! Functions that parse security and web log formats: the Common Event Format (CEF), the Common Log Format
+//! (CLF), the W3C Extended Log File Format (ELF) and the Log Event Extended Format (LEEF).
 
 use super::function;
 use crate::data::UniquePairs;
@@ -40,8 +41,8 @@ fn set(pairs: &mut Pairs, key: &str, value: AnyValue<'static>) {
     pairs.set(key.as_bytes().to_vec().into(), value);
 }
 
-/// Unescapes `text`: removes the backslash before any of `letters`, and converts `
-/// ` and `\r`.
+/// Removes the backslash before any of `letters` in `text`. If `letters` includes `=`, as it does for CEF
+/// extensions, the escapes for line feed and carriage return are converted too.
 fn unescaped(text: &str, letters: &str) -> String {
     let (mut out, mut rest) = (String::new(), text.chars());
     while let Some(letter) = rest.next() {
@@ -88,7 +89,7 @@ fn cef(line: &str) -> Result<Pairs> {
     ];
     let start = line.find("CEF:").ok_or_else(|| Error::invalid("the text has no \"CEF:\""))?;
     let line = &line[start + 4..];
-    // Without extensions, the last bar can be missing.
+    // Without extensions, the final `|` may be missing.
     let with_end = format!("{line}|");
     let (parts, rest) = header(line, 7)
         .or_else(|| header(&with_end, 7))
@@ -104,9 +105,12 @@ fn cef(line: &str) -> Result<Pairs> {
     Ok(pairs)
 }
 
-/// Pairs such as `src=10.0.0.1 msg=a text with spaces`. A value ends where the next key begins.
+/// Parses CEF extensions such as `src=10.0.0.1 msg=a text with spaces`. A value ends where the next key
+/// begins.
 fn extensions(line: &str) -> Pairs {
     let mut pairs = Pairs::default();
+    // `open` holds the key and the start of the value being read. `word` is the start of the current word,
+    // which becomes the next key if an `=` follows.
     let (mut open, mut is_escaped): (Option<(&str, usize)>, bool) = (None, false);
     let mut word = 0;
     for (at, letter) in line.char_indices() {
@@ -115,7 +119,7 @@ fn extensions(line: &str) -> Pairs {
                 set(&mut pairs, key, text(&unescaped(line[start..word].trim_end(), "\\=")));
             }
             open = Some((&line[word..at], at + 1));
-            // The value may contain further `=` signs.
+            // The value may contain further `=` signs, so no key can start until after the next space.
             word = line.len();
         } else if letter == ' ' {
             word = at + 1;
@@ -164,6 +168,8 @@ fn leef(line: &str) -> Result<Pairs> {
     Ok(pairs)
 }
 
+/// Parses the delimiter field of LEEF 2.0: a single character or a hexadecimal code such as `0x09`. An empty
+/// field means a tab.
 fn delimiter_of(mark: &str) -> Result<char> {
     let mut letters = mark.chars();
     match (letters.next(), letters.next()) {
@@ -216,7 +222,7 @@ fn elf(block: &str) -> Result<Pairs> {
     Ok(pairs)
 }
 
-/// Fields between spaces. Those in quotes may contain some.
+/// Splits `line` at spaces and tabs, except within double quotes.
 fn quoted_fields(line: &str) -> Vec<&str> {
     let (mut fields, mut rest) = (Vec::new(), line);
     while !rest.is_empty() {

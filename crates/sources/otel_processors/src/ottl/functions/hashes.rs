@@ -66,7 +66,8 @@ pub const FUNCTIONS: &[Function] = &[
     }),
 ];
 
-/// Functions that can change the new text of a replacement.
+/// Returns the function called `name`, if it can be applied to the replacement text of a function such as
+/// `replace_pattern`.
 pub fn of_text(name: &str) -> Option<fn(&str) -> String> {
     Some(match name {
         "MD5" => md5,
@@ -138,6 +139,7 @@ fn community_id<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>) -> Result<Val
         protocol.ok_or_else(|| Error::invalid(format!("CommunityID: there is no protocol {name:?}")))?;
     let seed = if call.has(5) { call.int(5, ctx)? } else { 0 };
     let seed = u16::try_from(seed).map_err(|_| Error::invalid(format!("CommunityID: {seed} is no seed")))?;
+    // Sort the two endpoints, so that both directions give the same hash.
     let order = |(address, port): &(Vec<u8>, u16)| (address.len(), address.clone(), *port);
     let (first, second) =
         if order(&source) <= order(&destination) { (source, destination) } else { (destination, source) };
@@ -162,6 +164,7 @@ fn id<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>, length: usize) -> Resul
     Ok(Value::Any(AnyValue::Bytes(bytes.into())))
 }
 
+/// Formats `bits` as a UUID, after setting its four version bits and its two variant bits.
 fn uuid(bits: u128, version: u128) -> String {
     let bits = bits & !(0xf << 76) & !(0x3 << 62) | version << 76 | 0x2 << 62;
     let digits = format!("{bits:032x}");

@@ -109,6 +109,7 @@ fn float(value: Value<'_>) -> Option<f64> {
 fn is_in_network<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>) -> Result<Value<'a>> {
     let (target, networks) = (call.text(0, ctx)?, call.list(1, ctx)?);
     let Ok(address) = target.parse::<IpAddr>() else { return Ok(Value::bool(false)) };
+    // IPv4 addresses are shifted to the top of 128 bits, so that one kind of mask serves both versions.
     let bits = |address: IpAddr| match address {
         IpAddr::V4(address) => (u128::from(address.to_bits()) << 96, 32),
         IpAddr::V6(address) => (address.to_bits(), 128),

@@ -1,4 +1,4 @@
-//! Functions of texts.
+//! OTTL functions on strings.
 
 use super::function;
 use crate::ottl::call::{Call, Function};
@@ -113,7 +113,8 @@ pub const FUNCTIONS: &[Function] = &[
     function("Decode", "value encoding", decode),
 ];
 
-/// The regular expression for a pattern such as `/user/*/{list,cart}/[0-9]?`. A star also stands for slashes.
+/// Converts a glob pattern such as `/user/*/{list,cart}/[0-9]?` into an anchored regular expression. A star
+/// also matches slashes.
 pub fn glob_as_regex(pattern: &str) -> String {
     let mut regex = String::from("^(?s:");
     let mut letters = pattern.chars().peekable();
@@ -171,7 +172,7 @@ fn concat<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>) -> Result<Value<'a>
     Ok(Value::text(values.iter().map(text).collect::<Vec<_>>().join(&delimiter)))
 }
 
-/// `MyMetricName` as `my_metric_name`.
+/// Converts `MyMetricName` to `my_metric_name`.
 pub fn snake_case(text: &str) -> String {
     let letters: Vec<char> = text.trim().chars().collect();
     let mut out = String::new();
@@ -182,7 +183,8 @@ pub fn snake_case(text: &str) -> String {
             out.push('_');
             continue;
         }
-        // A word starts at an upper-case letter after a lower-case one, and at the last of several upper-case letters.
+        // A word starts at an upper-case letter that follows a lower-case letter or a digit, or that precedes
+        // a lower-case letter: `HTTPServer` becomes `http_server`.
         let begins = before.is_some_and(|before| {
             !is_separator(before)
                 && letter.is_uppercase()
@@ -198,7 +200,7 @@ pub fn snake_case(text: &str) -> String {
     out
 }
 
-/// `my_metric_name` as `MyMetricName`.
+/// Converts `my_metric_name` to `MyMetricName`.
 pub fn camel_case(text: &str) -> String {
     let mut out = String::new();
     let mut is_first = true;

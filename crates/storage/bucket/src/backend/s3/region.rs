@@ -45,7 +45,8 @@ impl Region {
     }
 }
 
-/// The region in the name of one of Amazon's hosts, such as `s3.eu-west-1.amazonaws.com`.
+/// Extracts the region from an AWS endpoint, such as `eu-west-1` from `s3.eu-west-1.amazonaws.com`. Returns
+/// `None` for other hosts, and for those without a region.
 pub fn region_of_host(endpoint: &str) -> Option<&str> {
     let host = endpoint.rsplit("://").next()?.split(['/', ':']).next()?;
     let labels = host.trim_end_matches(".cn").strip_suffix(".amazonaws.com")?;
@@ -54,7 +55,7 @@ pub fn region_of_host(endpoint: &str) -> Option<&str> {
     (region.matches('-').count() >= 2 && region.ends_with(|c: char| c.is_ascii_digit())).then_some(region)
 }
 
-/// Creates clients that note the region which a rejection names.
+/// Creates HTTP clients that update the `Region` when an error response names the bucket's region.
 #[derive(Debug)]
 pub struct RegionConnector<C>(pub C, pub Arc<Region>);
 

@@ -1,8 +1,12 @@
 //! Finds equal values and texts by their encoded form, without restoring them.
 //!
 //! Two texts are equal if they have the same template and the same values. Two values of a dictionary are
-//! equal if they have the same index, two numbers if their byte planes agree. Equal elements get the same
-//! id in [`ValueIds`]. Values that a query only tests count as equal if they have the same outcome.
+//! equal if they have the same index, and two numbers if their byte planes agree. Values that a query only
+//! tests count as equal if they have the same outcome.
+//!
+//! Equal elements get the same id in [`ValueIds`]. In function names, to *number* means to assign these ids:
+//! `info warn info` gets 0 1 0. `number_texts` first numbers the values of each column, and then combines the
+//! ids of each text's values with its template.
 
 use super::classes::{ValueClasses, number_classes};
 use super::tester::FieldTester;
@@ -112,6 +116,7 @@ impl Reader<'_> {
             let texts = values.spans.iter().map(|span| span.bytes_in(&values.bytes));
             return Ok(NumberedValues::Ids(number_classes(&tester.classify_texts(texts))));
         }
+        // Otherwise deduplicate first, so that each distinct value is restored and tested only once.
         let values = self.number_values(column, positions)?;
         let firsts = select_firsts(&values, positions);
         let distinct = self.read_column(column, Some(&firsts))?;
@@ -180,6 +185,7 @@ impl Reader<'_> {
         let slot_columns: Vec<Vec<u32>> =
             (0..template_count).map(|template| slots.projected_columns(template).collect()).collect();
         let equivalents: Vec<Option<u32>> = (0..template_count).map(equivalent).collect();
+        // Fast path: all templates are equivalent and use no column twice, so the columns line up row by row.
         if let Some(Some(first)) = equivalents.first()
             && let Some(common) = slot_columns.get(*first as usize)
             && equivalents.iter().all(|equivalent| *equivalent == Some(*first))
@@ -195,6 +201,8 @@ impl Reader<'_> {
         if let Some(ids) = number_few_combinations(&template_ids, &slot_columns, &equivalents, &columns)? {
             return Ok(ids);
         }
+        // General case: start with one id per template, and refine the ids by the value of one slot at a
+        // time.
         let values_by_slot = values_by_slot(&template_ids, &slot_columns, &columns)?;
         let mut next_unique_key = template_count;
         let key = |template: &u32| {
@@ -251,6 +259,8 @@ fn number_few_combinations(
     columns: &[ValueIds],
 ) -> Result<Option<ValueIds>> {
     let id_count = |column: &u32| columns.get(*column as usize).map_or(1, |ids| ids.firsts.len().max(1));
+    // Each template that is its own equivalent gets a range of keys, one per combination of its values.
+    // `first_keys` has the start of each range.
     let (mut first_keys, mut end) = (Vec::<Option<u32>>::with_capacity(slot_columns.len()), 0usize);
     for (slots, equivalent) in slot_columns.iter().zip(equivalents) {
         first_keys.push(equivalent.filter(|first| *first as usize == first_keys.len()).map(|_| end as u32));
@@ -268,10 +278,12 @@ fn number_few_combinations(
     let mut keys = Vec::with_capacity(template_ids.len());
     for template in template_ids {
         let Some((Some(first_key), slots)) = templates.get(*template as usize) else {
+            // A text whose template has no equivalent gets a key of its own.
             keys.push(end as u32);
             end += 1;
             continue;
         };
+        // The ids of the text's values are the digits of a mixed-radix number.
         let mut key = 0u32;
         for column in *slots {
             let next =
@@ -322,6 +334,7 @@ fn number_keys(
     }
 }
 
+/// Assigns ids to restored values. If all have exactly eight bytes, they are compared as integers.
 fn number_bytes(bytes: &[u8], spans: &[Span]) -> ValueIds {
     if spans.iter().all(|span| span.len as usize == INTEGER_BYTES) {
         let integer = |span: &Span| span.bytes_in(bytes).first_chunk().copied().map_or(0, u64::from_le_bytes);

@@ -11,7 +11,7 @@ pub struct Alphabet(u8);
 const UNESCAPED_QUOTE: u8 = 1;
 /// A byte other than ASCII letters, digits and `_+-./:@%#$`.
 const NON_WORD_BYTE: u8 = 2;
-/// A quote, a space or a control character.
+/// A quote, a space or a byte below the space.
 const BLANK_OR_QUOTE: u8 = 4;
 /// A value that does not start with a digit.
 const NON_DIGIT_START: u8 = 8;
@@ -52,8 +52,8 @@ impl AlphabetBuilder {
         self.0 |= classes_of(bytes);
     }
 
-    /// Alphabet of values that are not empty and start with `first_bytes`. `None` when there are quotes or
-    /// backslashes: whether these end a string depends on their order.
+    /// Returns the alphabet of non-empty values that start with `first_bytes`. Returns `None` if there are
+    /// quotes or backslashes, because whether those end a string depends on their order.
     pub fn finish(&self, mut first_bytes: impl Iterator<Item = u8>) -> Option<Alphabet> {
         if self.0 & ESCAPE_BYTE != 0 {
             return None;
@@ -115,7 +115,7 @@ impl Alphabet {
         self.0 & BLANK_OR_QUOTE == 0
     }
 
-    /// Whether it is certain that no value has `byte`.
+    /// Whether it is certain that no value contains `byte`.
     pub fn excludes(self, byte: u8) -> bool {
         let classes = BYTE_CLASSES[usize::from(byte)];
         classes & NON_WORD_BYTE != 0 && self.is_word()
@@ -128,6 +128,8 @@ impl Alphabet {
     }
 }
 
+/// Whether `value` would break an enclosing quoted string: it has an unescaped quote, or ends with an
+/// unescaped backslash.
 fn ends_quoted_string(value: &[u8]) -> bool {
     let mut bytes = value.iter();
     while let Some(byte) = bytes.next() {

@@ -1,4 +1,9 @@
-//! References: columns whose values repeat the time or the metadata of their rows, and are restored from there.
+//! References: columns whose values repeat the timestamp or the metadata of their rows, and are restored from
+//! there.
+//!
+//! An id that a line shares with its metadata is not stored again. A time in a line is stored as its offset
+//! from the row's timestamp: `08:43:19.125` in a row with the timestamp 08:43:19.120 UTC has an offset of 5
+//! ticks of one millisecond.
 
 use super::streams::StreamId;
 use base::unit::{DAY_NS, SECOND_NS};

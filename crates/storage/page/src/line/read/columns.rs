@@ -94,7 +94,8 @@ impl Reader<'_> {
     }
 }
 
-/// Spans of `count` values with these lengths (varints) in the section of `words`.
+/// Returns the spans of `count` values, relative to the section that holds `words`. `lengths` has their
+/// lengths as varints.
 ///
 /// # Errors
 /// [`base::ErrorKind::Corrupt`] unless the values fill the stream.
@@ -114,8 +115,8 @@ pub fn value_spans(mut lengths: &[u8], words: &StreamBytes<'_>, count: usize) ->
     Ok(spans)
 }
 
-/// Spans of only the values at `positions`. Otherwise like [`value_spans`]. `None` if a length takes more
-/// than one byte: lengths of one byte each can be summed up without decoding them.
+/// Like [`value_spans`], but only for the values at `positions`. It requires every length to take one byte,
+/// so that lengths can be summed without decoding them, and returns `None` otherwise.
 fn selected_value_spans(
     lengths: &[u8],
     words: &StreamBytes<'_>,

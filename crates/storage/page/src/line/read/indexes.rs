@@ -92,6 +92,7 @@ fn read_planes(stored: &[u8], count: usize, width: u8) -> Option<Vec<u32>> {
     Some(indexes)
 }
 
+/// Decodes `count` one-byte move-to-front codes. They are followed by the byte planes of the escaped indexes.
 fn read_move_to_front(stored: &[u8], count: usize, width: u8) -> Option<Vec<u32>> {
     let (codes, escaped) = stored.split_at_checked(count)?;
     let escaped_count = codes.iter().filter(|code| **code == ESCAPE_CODE).count();

@@ -1,4 +1,8 @@
 //! Decodes the byte planes of integer columns.
+//!
+//! The first plane holds the lowest byte of every stored number, the second plane the next byte, and so on. A
+//! stored number is the difference from the column's base or, with deltas, the zigzag-encoded difference from
+//! the previous number.
 
 use super::positions::{Positions, select};
 use crate::line::layout::integers::IntegerLayout;
@@ -6,7 +10,7 @@ use crate::line::layout::integers::IntegerLayout;
 /// If fewer than one number in this many is needed, the deltas between them are only summed.
 const SPARSE_ONE_IN: usize = 16;
 
-/// Byte planes, one or two, of a column without deltas. Equal numbers have equal bytes, so they can be
+/// The one or two byte planes of a column without deltas. Equal numbers have equal bytes, so they can be
 /// compared without being decoded.
 #[derive(Clone, Copy, Debug)]
 pub struct NarrowPlanes<'p> {
@@ -74,8 +78,11 @@ impl IntegerLayout {
         numbers
     }
 
-    /// Decodes the numbers at `positions` of a delta-encoded column. The lowest plane holds the signs, so each plane can be summed
-    /// separately.
+    /// Decodes the numbers at `positions` of a delta-encoded column by summing the deltas between them, one
+    /// plane at a time.
+    ///
+    /// In zigzag encoding, the lowest bit is the sign. So a delta is its lowest byte, unzigzagged, plus or
+    /// minus each higher byte times 2^(8 × plane - 1).
     fn sum_deltas(&self, planes: &[u8], count: usize, positions: &[u32]) -> Vec<u64> {
         let mut higher = planes.chunks_exact(self.stored_count(count).max(1)).take(8);
         let lowest = higher.next().unwrap_or_default();

@@ -25,7 +25,8 @@ const PASSES_PER_RANKING: usize = 4;
 /// The cost of counting one slot in every row, expressed as a number of column group passes.
 const PASSES_PER_SLOT: usize = 2;
 
-/// Minimum cost per template of computing the positions for one row, expressed as a number of skipped rows.
+/// Minimum cost per template of computing the positions for one selected row, in units of the cost of
+/// skipping one row.
 const STEPS_PER_TEMPLATE: usize = 8;
 
 /// A slot of a template.
@@ -126,7 +127,8 @@ impl SlotProjection {
     pub fn value_positions<'p>(&self, template_ids: &[u32], rows: Positions<'p>) -> Vec<ValuePositions<'p>> {
         let has_whole_columns =
             self.columns.iter().all(|usage| !usage.is_projected || !usage.has_other_slots);
-        // For each of a few rows, all templates are visited, even those without a projected slot.
+        // `positions_of_few_rows` visits all templates for each selected row, even those without a projected
+        // slot.
         let steps_per_row = self.slots.slots.len().max(STEPS_PER_TEMPLATE * self.slots.ends.len());
         match rows {
             None if has_whole_columns => self.repeat_for_columns(None),
@@ -202,6 +204,8 @@ impl SlotProjection {
                 break;
             };
             counted = row + 1;
+            // Count the skipped texts by template, advance each column past their values, and then record the
+            // row's own.
             for template in between {
                 if let Some(texts) = texts_by_template.get_mut(*template as usize) {
                     *texts += 1;
@@ -223,7 +227,8 @@ impl SlotProjection {
         positions
     }
 
-    /// For each column the positions of the projected values of `rows`, for any table and any rows.
+    /// Returns, for each column, the positions of the projected values of `rows`. This is the general method,
+    /// which works for any table and any rows.
     fn positions_of_rows<'p>(&self, template_ids: &[u32], rows: Positions<'_>) -> Vec<ValuePositions<'p>> {
         let ranks = rows.map(|rows| self.ranks_by_template(template_ids, rows));
         let shared = self.positions_in_shared_columns(template_ids, rows);

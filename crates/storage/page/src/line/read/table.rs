@@ -69,6 +69,8 @@ impl TableReader<'_> {
         Some(())
     }
 
+    /// Reads one table and, recursively, the tables nested in its columns. Returns `None` if it is damaged.
+    /// The outermost table, at depth 0, sets the budget.
     fn read_table(&mut self, input: &mut &[u8], depth: usize, text_bytes_max: u32) -> Option<Table> {
         let rows = take_u32(input)?;
         let text_bytes = take_u32(input).filter(|bytes| *bytes <= text_bytes_max)?;
@@ -177,7 +179,8 @@ impl TableReader<'_> {
         })
     }
 
-    /// The stream with the rows of a reference. Its values need no stored bytes, so the budget limits their number.
+    /// Takes the stream that lists the rows of a reference. A reference's values need no stored bytes, so
+    /// only the budget limits their number.
     fn take_rows(&mut self, value_count: u32) -> Option<StreamId> {
         self.spend(u64::from(value_count) * REFERENCE_COST)?;
         self.take_stream(StreamClass::Numbers, None)

@@ -1,4 +1,5 @@
-//! Alignments of the needle with a template.
+//! Finds the ways in which the needle can line up with the literals and values of a template. A *step* is one
+//! literal and the value after it, and the *part* is the range of the needle that is searched.
 //!
 //! The needle `took 5 m` aligns with `GET /cart took <0> ms` if the first literal ends with a prefix of the
 //! needle (`took `), value 0 is what follows in the needle (`5`), and the next literal starts with the rest
@@ -96,7 +97,9 @@ impl<'i, 't, 's, 'a> Aligner<'i, 't, 's, 'a> {
         Ok(())
     }
 
-    /// Positions in the needle at which the literal of `step` can end, if the part starts within it and goes on after it.
+    /// Returns the positions in the needle at which the literal of `step` can end, if the part starts inside
+    /// that literal and continues after it. For the literal `GET took ` and the part `took 5`, that is the
+    /// position of `5`.
     fn ends_of_literal(&self, step: usize, start: usize) -> Vec<usize> {
         let literal = self.literal(step);
         let Some(last) = literal.last() else { return Vec::new() };
@@ -118,6 +121,7 @@ impl<'i, 't, 's, 'a> Aligner<'i, 't, 's, 'a> {
                     Vec::new()
                 }
             }
+            // An empty literal separates two adjacent values, whose boundary can be anywhere.
             None => (from..end).collect(),
             Some(first) => {
                 let rest = self.rest(from);
@@ -157,7 +161,8 @@ impl<'i, 't, 's, 'a> Aligner<'i, 't, 's, 'a> {
         Ok(())
     }
 
-    /// Aligns the part from position `at` on with the value of `step` and what follows it.
+    /// Aligns the rest of the part, from position `at`, with the value of `step` and what follows it. Either
+    /// the part ends inside the value, or the value is followed by the next literal.
     fn align_value(
         &mut self,
         step: usize,

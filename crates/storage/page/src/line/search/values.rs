@@ -1,8 +1,8 @@
 //! Needle search in the values of a column, in their encoded form where possible.
 //!
-//! A dictionary is searched once for each entry, not for each value. Packed digits are compared with the
-//! packed needle. Numbers are compared as numbers: only those that are not smaller than the digits of the
-//! needle can contain it.
+//! A dictionary is searched once per entry, not once per value. Packed hexadecimal digits are compared with
+//! the packed needle. Numbers are compared numerically first: only a number of at least 404 can contain the
+//! digits `404`, so smaller ones are never formatted.
 
 use super::table_search::TableSearch;
 use super::{MatchSet, SearchContext, SearchStop};
@@ -146,7 +146,8 @@ impl<'s> TableSearch<'_, 's, '_> {
 }
 
 impl SearchContext<'_, '_> {
-    /// Restores the values of `column`, and searches them for `part`. They have only bytes of `alphabet`.
+    /// Restores the values of `column` and searches them for `part`. `alphabet` lists all bytes that the
+    /// values can contain, which often rules out a match without restoring them.
     fn search_restored(
         &self,
         column: &Column,
@@ -255,6 +256,8 @@ impl SearchContext<'_, '_> {
             let rest = spans.get(value..).unwrap_or(&[]);
             value += rest.partition_point(|span| end(*span) <= start);
             let Some(span) = spans.get(value) else { break };
+            // An occurrence that crosses the end of its value is no match. After a match, skip to the next
+            // value.
             if start + part.len() as u32 <= end(*span) {
                 matches.insert(value);
                 at = end(*span) as usize - words.start;
@@ -310,7 +313,7 @@ fn search_unpacked(
     search_fixed(&unpacked, digits, count, kind, part)
 }
 
-/// Whether a number of this column can match `part`.
+/// Whether `part` could match a number with this layout, judging only by its digits and their count.
 fn can_match_number(layout: &IntegerLayout, kind: MatchKind, part: &[u8]) -> bool {
     if !part.iter().all(u8::is_ascii_digit) {
         return false;

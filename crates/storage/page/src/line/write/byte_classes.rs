@@ -142,6 +142,7 @@ pub fn alnum_end(text: &[u8], mut at: usize, end: usize) -> usize {
             return end;
         }
         if count < Lanes::COUNT {
+            // The lanes do not test for underscores, so look up the byte that stopped the scan.
             if classes_at(text, at) & ALNUM == 0 {
                 return at;
             }

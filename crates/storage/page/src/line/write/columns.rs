@@ -75,7 +75,8 @@ impl Encoder<'_> {
         }
     }
 
-    /// Adds `values`, which are stored in `column`, to the parts of the lines, if these are wanted.
+    /// Adds `values`, which are stored in `column`, to `self.parts` if that is being collected. A constant or
+    /// a dictionary adds each distinct value only once.
     pub fn add_parts(&mut self, values: &[Span], column: &Column) {
         let Some(parts) = &mut self.parts else { return };
         match &column.encoding {
@@ -158,7 +159,9 @@ impl Encoder<'_> {
         self.encode_raw(values, has_fixed_len)
     }
 
-    /// Stores `values` as a table of name parts if that takes clearly fewer bytes than raw values.
+    /// Splits `values` with `TokenizerMode::NameParts` and stores them as a nested table, if that takes
+    /// clearly fewer bytes than raw values. Otherwise it removes the streams and literals that the attempt
+    /// added.
     fn write_name_parts(&mut self, values: &[Span], depth: usize) -> Option<Table> {
         let text = self.text;
         let has_separator =

@@ -50,7 +50,8 @@ struct CachedValue {
 }
 
 impl Dictionary {
-    /// Builds the dictionary of `values`; `None` if more than one value in `values_per_entry` is distinct.
+    /// Builds the dictionary of `values`. Returns `None` if there are fewer than about `values_per_entry`
+    /// values per entry, or if the first `PROBE_VALUES` values rarely repeat.
     pub fn build(
         text: &[u8],
         values: &[Span],

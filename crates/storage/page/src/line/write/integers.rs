@@ -1,7 +1,8 @@
 //! Parses columns of decimal numbers, and chooses how to store them.
 //!
-//! The column `1000 1003 1300` becomes byte planes of the differences to 1000, the smallest number. Where
-//! neighbours differ little, as in a counter, the differences between neighbours are stored instead.
+//! The column `1000 1003 1300` is stored as the byte planes of 0, 3 and 300, the differences from its
+//! smallest number. Where neighbours differ little, as in a counter, the differences between neighbours are
+//! stored instead.
 //!
 //! Up to eight digits are parsed at once in a 64-bit register: neighbouring digits are combined to pairs,
 //! pairs to groups of four, and these to the number.
@@ -47,8 +48,8 @@ impl IntegerColumn {
         if min_len == 0 || max_len as usize > DIGITS_MAX {
             return None;
         }
-        // Values of one length may have leading zeros. Their length is a constant in the loop, which halves
-        // the work.
+        // Leading zeros are allowed only if all values have the same length. That length is then a constant
+        // in the loop, which halves the work.
         let with_len = |span: Span| Span { len: max_len, ..span };
         match (min_len == max_len, max_len as usize <= WORD_DIGITS) {
             (true, true) => Self::parse_with(values, |span| parse_word(text, with_len(span))),
@@ -105,7 +106,8 @@ impl IntegerColumn {
     /// every number. Returns `None` unless an index fits in one byte and the entries are small compared with the indexes.
     pub fn small_dictionary(&self) -> Option<(Vec<usize>, Vec<u32>)> {
         let entries_max = (self.numbers.len() / VALUES_PER_ENTRY_MIN).min(1 << u8::BITS);
-        // Both map a number to 1 + its index; 0 is unknown. The array serves numbers in a narrow range.
+        // Both tables map a number to its index plus 1, and 0 means not seen yet. The array is used if the
+        // numbers lie in a narrow range.
         let mut by_number: HashMap<u64, u32, foldhash::fast::RandomState> = HashMap::default();
         let range = self.max - self.min;
         let mut by_offset = vec![0u32; if range < OFFSET_ARRAY_LEN { range as usize + 1 } else { 0 }];
@@ -204,6 +206,7 @@ fn parse_word(text: &[u8], span: Span) -> ParsedDigits {
     let pairs = digits.wrapping_mul(10 << 8 | 1) >> 8 & 0x00ff_00ff_00ff_00ff;
     let fours = pairs.wrapping_mul(100 << 16 | 1) >> 16 & 0x0000_ffff_0000_ffff;
     let number = fours.wrapping_mul(10_000 << 32 | 1) >> 32;
+    // Adding 0x76 sets the top bit of each byte above 9.
     let invalid = digits.wrapping_add(0x7676_7676_7676_7676) | digits;
     ParsedDigits { number, invalid, has_leading_zero: all as u8 == 0 }
 }
@@ -241,7 +244,9 @@ impl IntegerStats {
         self.plane_count() > 1 && !self.prefers_deltas()
     }
 
-    /// Whether differences between neighbours take less than differences to the smallest number.
+    /// Whether to store the differences between neighbours: they need less than 80 % of the bits of the
+    /// differences from the smallest number, or the numbers take several bytes and mostly equal their
+    /// predecessor.
     fn prefers_deltas(&self) -> bool {
         let mostly_repeats = self.equal_pairs * 2 > self.sampled_pairs + 1 && self.plane_count() > 1;
         self.delta_bits * 10 < self.offset_bits * 8 || mostly_repeats

@@ -60,12 +60,12 @@ pub struct Rows<'a> {
 }
 
 impl<'a> Rows<'a> {
-    /// The row whose line has `value`.
+    /// Returns the row whose line contains `value`.
     fn row_of(self, value: Span) -> usize {
         self.lines.partition_point(|line| line.start <= value.start).saturating_sub(1)
     }
 
-    /// Each of `values`, which ascend, with its row.
+    /// Pairs each of `values`, which must be ascending, with its row.
     fn with_rows(self, values: &[Span]) -> impl Iterator<Item = (Span, usize)> {
         let mut row = 0;
         values.iter().map(move |value| {
@@ -83,7 +83,8 @@ impl<'a> Rows<'a> {
         self.sources.metadata.get(row).copied().unwrap_or(LabelsRef::EMPTY)
     }
 
-    /// Replaces `found` by the parts of the text at `span` that may be references, ascending and without overlap.
+    /// Fills `found` with the parts of the text at `span` that may be references: times of day, and ids from
+    /// the metadata of `row`. They are ascending, and neither overlap nor touch.
     fn find(self, text: &[u8], (span, row): (Span, usize), found: &mut Vec<(Span, SlotKey<'a>)>) {
         found.clear();
         let bytes = span.bytes_in(text);
@@ -162,7 +163,8 @@ struct Trial {
 }
 
 impl Encoder<'_> {
-    /// Stores `values` in the way that takes the fewest bytes.
+    /// Stores `values` with references if that is clearly smaller (see `WORTH_PERCENT`), and otherwise in the
+    /// usual encoding.
     pub fn encode_with_references(
         &mut self,
         rows: Rows<'_>,
@@ -222,6 +224,8 @@ impl Encoder<'_> {
         Some(ColumnEncoding::Table(Box::new(table)))
     }
 
+    /// Writes the row of each value as the difference from the previous value's row. The stream stays empty
+    /// if value `n` is in row `n`.
     fn write_rows(&mut self, rows: Rows<'_>, values: &[Span]) -> StreamId {
         let (mut differences, mut last) = (Vec::new(), 0);
         if rows.with_rows(values).enumerate().any(|(at, (_, row))| row != at) {
@@ -232,8 +236,8 @@ impl Encoder<'_> {
         self.streams.add(StreamClass::Numbers, differences)
     }
 
-    /// Stores `texts` as a table of depth `depth` with slots for times and ids only. `None` if few texts have such parts, or if
-    /// they have too few templates in common.
+    /// Stores `texts` as a table of depth `depth` with slots for times and ids only. Returns `None` if at
+    /// most half of a sample has such parts, or if there are too many templates or columns.
     pub fn write_reference_table(&mut self, rows: Rows<'_>, texts: &[Span], depth: usize) -> Option<Table> {
         let (text, mut found) = (self.text, Vec::new());
         let has_parts = |span: &Span| {
@@ -298,6 +302,7 @@ impl<'a> ReferenceTableBuilder<'a> {
             start = value.range().end;
         }
         literals.push(Span::new(start..span.range().end));
+        // Encode the columns and literals as the key by which an equal template is found.
         varint::put(content, slots.len() as u64);
         slots.iter().for_each(|column| varint::put(content, u64::from(*column)));
         literals.iter().for_each(|literal| varint::put_bytes(content, literal.bytes_in(text)));
@@ -310,6 +315,7 @@ impl<'a> ReferenceTableBuilder<'a> {
     }
 }
 
+/// Samples at most `PROBE_VALUES` evenly spaced values.
 fn probe(values: &[Span]) -> impl Iterator<Item = Span> {
     values.iter().copied().step_by(values.len().div_ceil(PROBE_VALUES).max(1))
 }
@@ -340,7 +346,11 @@ fn clock_format(text: &[u8], values: &[Span]) -> Option<TimeFormat> {
     Some(TimeFormat { fraction_digits, style: TimeStyle::Clock { has_comma, is_trimmed } })
 }
 
-/// If `values` are numbers that track the timestamps of their rows, returns the time format that fits the first values best.
+/// If `values` are numbers that track the timestamps of their rows, returns the time format that fits the
+/// first values best.
+///
+/// Seconds, milliseconds, microseconds and nanoseconds are tried. The best unit is the one whose offsets
+/// change least from one value to the next, and they must change clearly less than the numbers themselves.
 fn number_format(text: &[u8], rows: Rows<'_>, values: &[Span]) -> Option<TimeFormat> {
     let digits =
         u8::try_from(values.first()?.len).ok().filter(|len| (3..=NUMBER_DIGITS_MAX).contains(len))?;

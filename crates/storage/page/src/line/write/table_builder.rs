@@ -98,7 +98,7 @@ impl<'t> TableBuilder<'t> {
                 self.add_by_trie(*row);
             }
             let templates = self.templates.len();
-            // This can be true only in the iteration in which the table reaches `rows` texts.
+            // Each probe applies only once, in the iteration in which the table grows beyond `rows` texts.
             let fails_probe = |rows: usize, templates_max: usize| {
                 (done..self.template_ids.len()).contains(&rows) && templates > templates_max
             };
@@ -148,6 +148,7 @@ impl<'t> TableBuilder<'t> {
             matcher.update_digit_mask(self.text, rows, batch);
             return true;
         }
+        // Add the texts one at a time. This matcher is kept only if it matched more than half of the batch.
         let Some(matcher) = self.matcher.take() else { return false };
         for (at, row) in rows.iter().enumerate() {
             if !batch.has_row(at) {
@@ -167,7 +168,8 @@ impl<'t> TableBuilder<'t> {
         true
     }
 
-    /// Adds a text by walking the trie.
+    /// Adds a text by walking the trie, one literal and value per step. A node's `target` is the column of
+    /// the value that follows it or, at the end of the text, the template.
     #[inline]
     fn add_by_trie(&mut self, row: Span) {
         let text = self.text;
@@ -220,6 +222,8 @@ impl<'t> TableBuilder<'t> {
         };
         let literal_end = literal.get(literal.len().saturating_sub(COLUMN_KEY_BYTES)..).unwrap_or(&[]);
         let is_field = matches!(literal.last(), Some(b'=' | b'"'));
+        // The key of a column is a hash of the end of the literal. UUIDs outside fields use their length
+        // instead.
         let key = if !is_field && is_uuid(value.bytes_in(self.text)) {
             u64::from(value.len)
         } else {

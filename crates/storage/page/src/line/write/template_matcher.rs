@@ -1,4 +1,4 @@
-//! Fast path for runs of lines with the same template: matches eight lines against the template in an interleaved way.
+//! Fast path for runs of lines with the same template: matches eight lines against the template, interleaved.
 //!
 //! In a single line, the search for the second value cannot start before the end of the first one is known,
 //! so a processor mostly waits. The matcher therefore finds the first value of all eight lines, then the

@@ -278,6 +278,7 @@ pub fn alnum_value_end(all: &[u8], row: Range<usize>, start: usize, kind: ValueK
     };
     match kind {
         ValueKind::NamePart => Some(start + run.len),
+        // `Id` requires a run that looks like an id, and `LeadingDigits` one that does not.
         _ if is_short_id(run) != (kind == ValueKind::Id) => None,
         ValueKind::Id => Some(start + run.len),
         _ => Some(start + run.leading_digits()),
@@ -324,7 +325,9 @@ pub fn is_uuid(value: &[u8]) -> bool {
     value.len() <= LEN + PREFIX_LEN_MAX && value.last_chunk().is_some_and(has_dashes)
 }
 
-/// Whether a run of letters and digits is one value: a number, or mixed like an id.
+/// Whether a run of letters and digits is kept as one value. It must have a digit, and either be all digits,
+/// alternate between digits and letters more than twice, or consist of at least 8 hexadecimal digits. So
+/// `404` and `a1b2` are one value each, but `5ms` is not.
 fn is_id(run: &[u8]) -> bool {
     let digits = run.iter().filter(|byte| byte.is_ascii_digit()).count();
     if digits == 0 || digits == run.len() {

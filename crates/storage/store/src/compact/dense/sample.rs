@@ -15,10 +15,10 @@ const PAGES_MIN: u64 = 3;
 const PAGES_MAX: u64 = 8;
 
 impl Engine {
-    /// Estimated bytes that the blocks of `inputs` would lose with the dense encoding.
+    /// Estimates how many bytes the dense encoding would save in the blocks of `inputs`.
     ///
-    /// Pages are taken at equal distances in the stored bytes, so each stands for an equal share of them. Streams are sorted by
-    /// application, so the sample has the applications that take most of the space.
+    /// The stored bytes are divided into equal shares, and one page is sampled for each share. Streams are
+    /// sorted by application, so the sample has the applications that take most of the space.
     pub(super) async fn estimate_saved_bytes(
         &self,
         inputs: &[BlockCursor],
@@ -30,7 +30,9 @@ impl Engine {
         }
         let count = (pages.len() as u64 / SAMPLED_ONE_IN).clamp(PAGES_MIN, PAGES_MAX);
         let share_bytes = (pages.iter().map(|(_, page)| page.fetch_bytes()).sum::<u64>() / count).max(1);
-        // Neighbouring blocks have the same applications at the same places, so each share is sampled at another place.
+        // Neighbouring blocks have the same applications at the same offsets, so each share is sampled at a
+        // different offset. With three shares, these are 1/6 of the first, 3/6 of the second and 5/6 of the
+        // third.
         let places: Vec<u64> =
             (0..count).map(|at| at * share_bytes + (2 * at + 1) * share_bytes / (2 * count)).collect();
         let (mut end, mut saved_bytes) = (0, 0.0);

@@ -31,7 +31,7 @@ pub struct SliceRows {
     pub ends_slice: bool,
 }
 
-/// Position of the slice that has `ts_ns`. The first slice begins at the least time.
+/// Returns the position of the slice that contains `ts_ns`. The first slice begins at `i64::MIN`.
 fn slice_of(slices: &[TimeRange], ts_ns: i64) -> usize {
     slices.partition_point(|slice| slice.start_ns <= ts_ns).saturating_sub(1)
 }
@@ -39,7 +39,8 @@ fn slice_of(slices: &[TimeRange], ts_ns: i64) -> usize {
 impl HeadSlices {
     /// Divides the runs of `streams`, which are in the order of a block.
     ///
-    /// The times of the rows decide, and not the ranges of the runs: a single long span makes a run reach far back.
+    /// A run is assigned to slices by the times of its rows, not by its time range, because a single long
+    /// span makes a run reach far back.
     pub fn new(streams: &[(Arc<Stream>, Vec<Arc<Run>>)]) -> Self {
         let times = |run: &Run| run.rows_and_metadata().0.ts_ns;
         let mut planner = SlicePlanner::default();
@@ -73,6 +74,7 @@ impl HeadSlices {
         let SlicePiece { slice, stream, runs } = self.pieces.pop_front()?;
         let runs: Vec<_> = runs.iter().map(|run| run.rows_and_metadata()).collect();
         let (range, is_last) = (self.slices[slice], slice + 1 == self.slices.len());
+        // Ranges exclude their end, so the last slice must include `i64::MAX` explicitly.
         let is_inside = |ts_ns: i64| range.contains(ts_ns) || is_last && ts_ns == i64::MAX;
         let mut rows = Vec::new();
         for (run, sets) in &runs {

@@ -1,4 +1,9 @@
 //! The labels that distinguish the series of one resource from those of other resources.
+//!
+//! A series gets `job` from the service's name and namespace, `instance` from `service.instance.id`, and one
+//! label for each promoted attribute. With `keeps_series_apart`, a resource without an instance id gets a
+//! hash of its other attributes instead (`derived_instance`). If replicas would have identical attributes,
+//! `process.creation.time` is added first, so that their hashes differ.
 
 use crate::otlp::metrics::name::label_name;
 use crate::otlp::metrics::translate::labels::LabelMap;
@@ -81,8 +86,11 @@ impl TranslationOptions {
         }
     }
 
-    /// The earliest distinct start times, in order, if `resource` comes from the Go SDK and does not identify its process. That SDK leaves
-    /// out the instruments that are still unused, so a later export can have an earlier start time.
+    /// Returns the earliest distinct start times of the cumulative points, ascending, if `resource` comes
+    /// from the Go SDK and does not identify its process. Otherwise the result is empty.
+    ///
+    /// That SDK leaves out instruments that are still unused, so a later export can have an earlier start
+    /// time.
     pub fn instrument_starts(&self, resource: &ResourceMetrics<'_>) -> Vec<i64> {
         const STARTS_MAX: usize = 256;
         if !self.lacks_process(resource, (b"telemetry.sdk.language", b"go")) {
@@ -144,7 +152,9 @@ impl<'a> ResourceLabels<'a> {
         Self { job, instance, is_instance_derived, promoted: promoted.collect() }
     }
 
-    /// Adds `job` and `instance` to the labels of a data point. The point's own `instance` takes precedence over a derived one.
+    /// Adds `job` and `instance` to the labels of a data point. The point's own `instance` takes precedence
+    /// over a derived one. With `keeps_series_apart`, a different value that is overwritten moves to
+    /// `exported_job` or `exported_instance`.
     pub(super) fn add_identity(&'a self, labels: &mut LabelMap<'a>, options: &TranslationOptions) {
         let has_own = self.is_instance_derived && labels.contains_key(&b"instance"[..]);
         let identity = [

@@ -30,7 +30,8 @@ impl LabelSelection {
         self.0.iter().any(|(selected, _)| selected.get().text() == name)
     }
 
-    /// Removes the selected labels. An error is removed by the names of its labels.
+    /// Removes the selected labels. Selecting `__error__` or `__error_details__` clears that part of the
+    /// row's error.
     pub fn drop_from(&self, row: &mut Row<'_>) {
         for (name, matcher) in &self.0 {
             let name = name.get();
@@ -45,7 +46,7 @@ impl LabelSelection {
         }
     }
 
-    /// Removes all labels that are not selected, except those of errors.
+    /// Removes all labels that are not selected, except the error labels.
     pub fn keep_in(&self, row: &mut Row<'_>) {
         let mut removed: SmallVec<OwnedName, 16> = SmallVec::new();
         row.labels.for_each(row.stream, |name, value, _| {

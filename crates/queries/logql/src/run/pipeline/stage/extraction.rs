@@ -15,11 +15,11 @@ use model::fields::append_key;
 use smallvec::SmallVec;
 use std::borrow::Cow;
 
-/// A label with the place of its value in the text.
+/// A label to extract, with the JSON path or logfmt key of its value.
 #[derive(Clone, Debug)]
 struct ExtractedLabel<P> {
     label: OwnedName,
-    /// Name of the label if it clashes with one of the stream.
+    /// Name that the label gets if it clashes with a stream label.
     suffixed_label: OwnedName,
     path: P,
 }
@@ -41,7 +41,8 @@ impl<P> ExtractedLabel<P> {
 struct JsonPath {
     /// Segments before the first `[*]`.
     head: Vec<Segment>,
-    /// Segments from the first `[*]` on. With them the label is an array of all values at the path.
+    /// Segments from the first `[*]` on. If there are any, the label's value is a JSON array of all values at
+    /// the path.
     tail: Vec<Segment>,
 }
 
@@ -161,8 +162,8 @@ impl LogfmtExtractor {
         self.0.iter().map(|label| label.label.get().text()).collect()
     }
 
-    /// Sets the labels; a missing key gives an empty value, and of a repeated key the last value counts.
-    /// Returns whether the line passes.
+    /// Sets the labels, and returns whether the line passes. A missing key gives an empty value. If a key is
+    /// repeated, its last value wins.
     pub fn parse(&self, text: &str, flags: Flags, row: &mut Row<'_>, buffer: &mut String) -> bool {
         if row.hints.is_complete(row) {
             return true;

@@ -69,8 +69,8 @@ impl IpMatcher {
         }
     }
 
-    /// Whether `text` contains a matching address. As in Loki, an address is recognised by its first
-    /// characters and reaches as far as there are characters of addresses.
+    /// Whether `text` contains a matching address. As in Loki, a candidate is recognised by its first few
+    /// characters, and extends over all following characters that can occur in an address.
     pub fn is_in(&self, text: &[u8]) -> bool {
         let mut at = 0;
         while at < text.len() {

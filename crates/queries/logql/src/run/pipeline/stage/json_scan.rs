@@ -1,5 +1,5 @@
-//! Scanner of JSON. It is as lenient as the Go package `jsonparser`, and has its error messages: only what a
-//! caller reads is checked, and the rest of the text may be invalid.
+//! A JSON scanner that is as lenient as the Go package `jsonparser`, and uses its error messages. Only the
+//! parts that a caller reads are validated, so the rest of the text may be invalid.
 
 use std::borrow::Cow;
 
@@ -47,8 +47,8 @@ pub fn next_token(text: &str, at: usize) -> Option<usize> {
     Some(at + rest.iter().position(|c| !matches!(c, b' ' | b'\n' | b'\r' | b'\t'))?)
 }
 
-/// End of a string whose first byte after the opening quote is at `at`: the position after the closing
-/// quote, and whether the string has escapes.
+/// Finds the end of a string whose contents begin at `at`. Returns the position after the closing quote, and
+/// whether the string has escapes.
 pub fn string_end(text: &str, at: usize) -> Option<(usize, bool)> {
     let bytes = text.as_bytes();
     let mut from = at;
@@ -219,6 +219,7 @@ fn unicode_char(text: &str, rules: EscapeRules) -> Option<(char, &str)> {
     if let Some(c) = char::from_u32(first) {
         return Some((c, rest));
     }
+    // `first` is a surrogate, so it needs a second escape to form a pair.
     let second = rest.strip_prefix("\\u").and_then(code_unit);
     match (second.filter(|(low, _)| *low >= 0xdc00), rules) {
         (Some((low, rest)), EscapeRules::Json) => {

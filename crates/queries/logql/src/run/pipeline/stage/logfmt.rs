@@ -11,13 +11,14 @@ const LOGFMT_ERROR: &str = "LogfmtParserErr";
 /// Flags of the stage.
 #[derive(Clone, Copy, Debug)]
 pub struct Flags {
-    /// An invalid pair ends the line with an error. Without the flag it is skipped.
+    /// Whether an invalid pair stops parsing and sets an error on the line. Otherwise the pair is skipped.
     pub strict: bool,
     /// Keys without a value become labels too.
     pub keep_empty: bool,
 }
 
-/// Makes labels of the pairs in `text`. Returns whether the line passes.
+/// Extracts labels from the pairs in `text`. Returns whether the line passes. `buffers` is scratch space for
+/// the sanitised name and for the name with the `_extracted` suffix.
 pub fn parse(text: &str, flags: Flags, row: &mut Row<'_>, buffers: [&mut String; 2]) -> bool {
     let [name_buffer, suffixed] = buffers;
     if row.hints.is_complete(row) {

@@ -28,6 +28,8 @@ impl Histogram {
         }
         let schema = self.schema.min(other.schema);
         let (mut a, mut b) = (self.with_schema(schema), other.with_schema(schema));
+        // Widening may overshoot to a bucket boundary, in which case the other histogram has to be widened in
+        // turn.
         while a.zero_threshold != b.zero_threshold {
             if a.zero_threshold < b.zero_threshold {
                 a = a.with_zero_threshold(b.zero_threshold);
@@ -45,6 +47,7 @@ impl Histogram {
             return self.clone();
         }
         let shift = (self.schema - schema).min(31) as u32;
+        // Each step down in schema merges pairs of buckets: indices 1 and 2 become 1, and 3 and 4 become 2.
         let coarser = |buckets: &Buckets| reindex(buckets, |index| (index.wrapping_sub(1) >> shift) + 1);
         Self {
             schema,
@@ -55,12 +58,13 @@ impl Histogram {
         }
     }
 
-    /// Returns the number of observations in a zero bucket up to `threshold`, and the actual threshold. It is larger if
-    /// `threshold` lies within a bucket with observations, as the zero bucket must contain whole buckets.
+    /// Returns the observation count and the actual threshold of a zero bucket that is widened to
+    /// `threshold`. The actual threshold is larger if `threshold` lies within a non-empty bucket, because the
+    /// zero bucket must absorb whole buckets.
     pub fn zero_count_for(&self, threshold: f64) -> (f64, f64) {
         let mut threshold = threshold;
-        // Widening for a positive bucket may cut a negative one, and the other way round, so this repeats until it
-        // fits.
+        // Widening the threshold for a positive bucket may split a negative one, and vice versa, so this
+        // repeats until no bucket is split.
         loop {
             let mut count = self.zero_count;
             let mut wider = threshold;
@@ -103,7 +107,8 @@ impl Histogram {
         self.bounds.iter().filter(|bound| other.bounds.contains(bound)).copied().collect()
     }
 
-    /// Returns a copy that has only the custom bounds `bounds`, which must be some of the present ones.
+    /// Returns a copy whose custom buckets are merged to `bounds`, which must be a subset of the current
+    /// bounds.
     pub(super) fn with_bounds(&self, bounds: &[f64]) -> Self {
         let new_index = |index: i32| {
             let (_, upper) = self.bucket_bounds(index);

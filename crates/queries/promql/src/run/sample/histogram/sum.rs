@@ -4,12 +4,13 @@ use super::{Buckets, Histogram};
 use crate::run::sample::{Annotation, AnnotationSink, HistogramOperation};
 use model::sample::ResetHint;
 
-/// Sum or mean of histograms while they are added one by one. It keeps the low digits, as
-/// [`KahanSum`](query_shared::eval::kahan::KahanSum) does.
+/// A running sum or mean of histograms. Like [`KahanSum`](query_shared::eval::kahan::KahanSum), it uses
+/// compensated summation: the rounding errors of each bucket are accumulated separately, and added back in
+/// `finish`.
 #[derive(Debug, Default)]
 pub struct HistogramSum {
     is_mean: bool,
-    /// Sum of the histograms, and of the rounding errors of all additions. Their mean if `is_incremental`.
+    /// The running sum, or the running mean if `is_incremental`, and its accumulated rounding errors.
     total: Option<(Histogram, Histogram)>,
     count: f64,
     /// Set when the sum overflowed. From then on the mean is updated with each histogram.
@@ -72,7 +73,8 @@ impl HistogramSum {
         self.total = Some((sum, sum_errors));
     }
 
-    /// Mean of all histograms, from the mean of all but the last one.
+    /// Returns the new running mean and its rounding errors, given the `mean` and `errors` from before
+    /// `histogram` was added.
     fn update_mean(
         &self,
         mean: &Histogram,
@@ -123,6 +125,7 @@ fn add_compensated(
         errors.with_schema(total.schema).with_zero_threshold(total.zero_threshold)
     };
     let sum = combine(&total, &histogram, |a, b| a + b);
+    // The rounding error of each addition, as in Neumaier's variant of Kahan summation.
     let new_errors = combine(&total, &histogram, |a, b| {
         let sum = a + b;
         match () {
@@ -134,7 +137,7 @@ fn add_compensated(
     Some((sum, combine(&errors, &new_errors, |a, b| a + b)))
 }
 
-/// Applies `map` to each pair of counts, and to the sums. Both histograms have the same bounds of buckets.
+/// Applies `map` to each pair of counts, and to the sums. Both histograms must have the same bucket bounds.
 fn combine(a: &Histogram, b: &Histogram, map: impl Fn(f64, f64) -> f64) -> Histogram {
     Histogram {
         zero_count: map(a.zero_count, b.zero_count),

@@ -91,8 +91,9 @@ impl TrimRange {
         }
         let Bucket { lower, upper, count, .. } = bucket;
         if lower.is_infinite() || upper.is_infinite() {
-            // The distribution is unknown. The observations are taken to lie at the limit if the kept range goes on to
-            // infinity within the bucket, and are dropped otherwise.
+            // An unbounded bucket cannot be interpolated, so it is kept or dropped whole. `Below` keeps it if
+            // it has no positive values, and `Above` if its lower bound is finite. Kept observations are
+            // taken to lie at the limit.
             let is_kept = match self {
                 Self::Below(_) => upper <= 0.0,
                 Self::Above(_) => lower.is_finite(),

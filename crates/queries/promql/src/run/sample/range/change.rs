@@ -55,7 +55,8 @@ pub fn is_short_counter(samples: &Samples, end_ns: i64) -> bool {
         && end_ns.saturating_sub(last.0) > distance_ns.saturating_mul(2)
 }
 
-/// Change from the first to the last of at least two histograms. The result is a gauge.
+/// Returns the change from the first to the last of at least two histograms, as a gauge. For a counter, the
+/// value before each reset is added back.
 fn histogram_change(
     samples: &[(i64, Arc<Histogram>)],
     is_counter: bool,
@@ -70,7 +71,8 @@ fn histogram_change(
     if !is_counter && !are_gauges {
         annotate(Annotation::NotGauge);
     }
-    // A first sample before a reset does not count, so its schema need not be compatible either.
+    // If a reset follows the first sample, that sample is replaced by an empty histogram, so its schema need
+    // not be compatible.
     let second = samples.get(1).map(|sample| &sample.1)?;
     let begins_with_reset = is_counter && second.is_reset_after(first);
     let begin = if begins_with_reset {
@@ -99,6 +101,8 @@ fn histogram_change(
     if is_counter {
         let mut before = &begin;
         for ((before_ns, _), (ts_ns, histogram)) in samples.iter().zip(samples.iter().skip(1)) {
+            // Cancel the change between these two samples, because label aggregation has moved it into an
+            // aggregated series.
             if is_aggregated_between(*before_ns, *ts_ns) {
                 change = change.add(before, &mut annotate_others).ok()?;
                 change = change.subtract(histogram, &mut annotate_others).ok()?;

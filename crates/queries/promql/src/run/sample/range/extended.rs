@@ -12,8 +12,9 @@ use query_shared::eval::counter::is_aggregated_between;
 /// Sample: Unix nanoseconds and value.
 type Sample = (i64, Value);
 
-/// Change from the start to the end of the range. Between samples, values are interpolated if `is_smoothed`; otherwise
-/// the sample before counts. For counters (`is_counter`) a decrease is a reset to zero.
+/// Returns the change from the start to the end of the range. An end that lies between two samples is
+/// interpolated if `is_smoothed`, and otherwise takes the earlier sample's value. For counters (`is_counter`)
+/// a decrease is a reset to zero.
 pub fn change_between_ends(
     window: Window<'_>,
     is_smoothed: bool,
@@ -48,6 +49,8 @@ pub fn change_between_ends(
     })
 }
 
+/// Returns the change over `samples`, a part of `window` that label aggregation does not interrupt. For a
+/// counter, the value before each reset is added back.
 fn change_of_part(
     samples: &[Sample],
     window: Window<'_>,
@@ -85,13 +88,13 @@ pub fn samples_with_ends(
     Some(samples)
 }
 
-/// Value at the end of `window`, which consists of its neighbours. It is interpolated between them; without a
-/// later sample it is the earlier sample's value.
+/// Returns the value at `window.end_ns`, where `window` holds the samples on either side of that time. The
+/// value is interpolated between them. Without a later sample, it is the earlier sample's value.
 pub fn smoothed_value(window: Window<'_>, annotate: AnnotationSink<'_>) -> Option<Value> {
     if !check_single_kind(window, annotate) {
         return None;
     }
-    // Only histograms tell whether they are counters.
+    // Only histograms record whether they are counters.
     let is_counter = window.histograms.iter().any(|sample| sample.1.hint != ResetHint::Gauge);
     if let [(_, before), (_, after), ..] = window.histograms
         && before.is_custom() != after.is_custom()

@@ -1,5 +1,12 @@
-//! Sliding-window functions over a series of floats. Each step processes only the samples that enter the window, so these functions are
-//! several times faster than evaluating each [`Window`](super::super::Window) separately, with the same results.
+//! Sliding-window functions over a series of floats. Each step processes only the samples that enter the
+//! window, so these functions are several times faster than evaluating each [`Window`](super::super::Window)
+//! separately, with the same results.
+//!
+//! `each_with_repeats` slides two indexes over the samples. If the samples are evenly spaced and the query
+//! step is a multiple of their interval, it skips the search: with a sample every 15 s and a step of 60 s,
+//! each window is the previous one shifted by a *stride* of 4 samples. These windows are described by
+//! `Repeats`. The callback `count` receives the windows for the query's sample statistics, and `put` receives
+//! the results.
 
 use crate::run::sample::{Value, is_stale};
 use base::unit::DAY_NS;
@@ -34,7 +41,7 @@ pub struct FloatWindow {
     pub steps: u32,
 }
 
-/// Windows that follow a given window, and have their samples at the same relative positions.
+/// A sequence of windows that follow a given window, each shifted by the same number of samples.
 #[derive(Clone, Copy, Debug, Default)]
 struct Repeats {
     count: usize,
@@ -56,7 +63,8 @@ impl Repeats {
         })
     }
 
-    /// Returns the window after `first`. When samples are counted, it represents all the repeating windows.
+    /// Returns one window that stands for all repeats of `first` in the sample statistics, or `None` if there
+    /// are no repeats.
     fn counted(self, first: FloatWindow) -> Option<FloatWindow> {
         self.after(first).next().map(|window| FloatWindow { steps: self.count as u32, ..window })
     }
@@ -85,9 +93,11 @@ impl MovingWindows<'_> {
         );
     }
 
-    /// Like [`MovingWindows::each`], but passes a window together with those that repeat it.
+    /// Like [`MovingWindows::each`], but passes a window together with its repeats instead of visiting each
+    /// of them. `interval_ns` is the constant distance between samples; without it, no repeats are detected.
     #[inline(always)]
     fn each_with_repeats(&self, interval_ns: Option<i64>, mut visit: impl FnMut(FloatWindow, Repeats)) {
+        // `start..end` is the current window, and `seen` is the end of the previous non-empty one.
         let (mut start, mut end, mut seen, mut step) = (0, 0, 0, 0);
         let is_until = |at: usize, ts_ns: i64| self.samples.get(at).is_some_and(|sample| sample.0 <= ts_ns);
         let stride = interval_ns.and_then(|interval_ns| self.stride(interval_ns));
@@ -167,6 +177,8 @@ impl MovingWindows<'_> {
                 let is_at_cut = may_be_cut(first.0, last.0);
                 let is_outdated = std::mem::replace(&mut was_at_cut, is_at_cut) || is_at_cut;
                 let before_ns = end_ns.saturating_sub(self.range_ns);
+                // The extrapolation depends only on the gaps at both ends of the window and on the number of
+                // samples.
                 let places = (first.0.wrapping_sub(before_ns), end_ns.wrapping_sub(last.0), samples.len());
                 if places != known_places || before_ns == i64::MIN || is_outdated {
                     let sampled =
@@ -181,8 +193,9 @@ impl MovingWindows<'_> {
         );
     }
 
-    /// Sum of each window, or its mean, if the samples are whole numbers whose sums are exact. Otherwise returns false, and does
-    /// nothing: rounding errors would stay in a sum from which samples are subtracted.
+    /// Computes the sum or the mean of each window with a running total. This requires whole numbers whose
+    /// sums are exact, because rounding errors would otherwise accumulate as samples are added and
+    /// subtracted. Returns false without doing anything if the samples do not qualify.
     pub fn sums(
         &self,
         is_mean: bool,
@@ -225,8 +238,10 @@ impl MovingWindows<'_> {
             if replaces(later, earlier) { later } else { earlier }
         };
         let values = |from, to| self.samples.get(from..to).unwrap_or_default().iter().map(|sample| sample.1);
-        // A window is divided at `border`. `older[n]` is the extreme of the last `n + 1` samples before it, and `newer` that of the
-        // samples behind it. Each sample is thus compared at most twice, whatever the values are.
+        // A window is split at the index `border`. `older[n]` is the extreme of the last `n + 1` samples
+        // before the border, and `newer` is the extreme of the samples after it. When the window's start
+        // reaches the border, `older` is rebuilt from the whole window. Each sample is thus compared at most
+        // twice, whatever the values are.
         let (mut older, mut border, mut newer) = (Vec::new(), 0, f64::NAN);
         self.each(
             #[inline(always)]

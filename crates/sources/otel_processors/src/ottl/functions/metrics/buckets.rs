@@ -1,4 +1,11 @@
-//! Functions of the buckets of histograms.
+//! Functions that work on the buckets of histograms.
+//!
+//! Data points are accessed by their OTLP field numbers. In both kinds, 4 is `count`, 5 is `sum` and 10 is
+//! `flags`.
+//!
+//! - With explicit bounds: 6 `bucket_counts`, 7 `explicit_bounds`, 11 `min`, 12 `max`.
+//! - Exponential: 6 `scale`, 7 `zero_count`, 8 `positive`, 9 `negative`, 12 `min`, 13 `max`, 14
+//!   `zero_threshold`.
 
 use super::derive::beside;
 use super::points::{
@@ -28,7 +35,7 @@ fn scale_of(point: &mut Record<'_>) -> i64 {
     model::varint::unzigzag(point.number(6)).clamp(-64, 64)
 }
 
-/// `extract_percentile_metric`.
+/// Implements `extract_percentile_metric`, which adds a gauge with the percentile of each histogram point.
 pub fn percentile<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>) -> Result<Value<'a>> {
     let percentile = call.float(0, ctx)?;
     if !(percentile > 0.0 && percentile < 100.0) {
@@ -61,7 +68,7 @@ pub fn percentile<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>) -> Result<V
     Ok(NIL)
 }
 
-/// Number of the observation that has the percentile.
+/// Returns the rank of the observation at `percentile`, counting from 1.
 fn rank(point: &mut Record<'_>, percentile: f64) -> u64 {
     (point.number(4) as f64 * percentile / 100.0).ceil() as u64
 }
@@ -78,7 +85,8 @@ fn place_of(counts: &[u64], rank: u64) -> Option<(usize, f64)> {
     None
 }
 
-/// A percentile of a histogram with bounds, interpolated in its bucket; not a number without observations.
+/// Returns a percentile of a histogram with explicit bounds, interpolated linearly within its bucket. It is
+/// NaN without observations or bounds, and `None` if the buckets hold too few observations.
 fn of_bounds(point: &mut Record<'_>, percentile: f64) -> Option<f64> {
     let counts = fixed_values(point, 6);
     let bounds: Vec<f64> = fixed_values(point, 7).into_iter().map(f64::from_bits).collect();
@@ -87,6 +95,8 @@ fn of_bounds(point: &mut Record<'_>, percentile: f64) -> Option<f64> {
     }
     let (at, share) = place_of(&counts, rank(point, percentile))?;
     let (min, max) = (float(point, 11), float(point, 12));
+    // The outer buckets are open-ended. Close them with `min` and `max` if these are known. Otherwise the
+    // first one starts at 0 unless its bound is negative, and the last one gives its lower bound.
     let (lower, upper) = match at {
         0 => match min {
             Some(min) => (min, bounds[0]),
@@ -117,7 +127,7 @@ fn of_exponential(point: &mut Record<'_>, percentile: f64) -> Option<f64> {
         let (lower, upper) = (bound(index, scale), bound(index.saturating_add(1), scale));
         (lower.log2() + share * (upper.log2() - lower.log2())).exp2()
     };
-    // The smallest numbers are in the last bucket of the negative ones.
+    // The lowest values are in the last negative bucket, so these buckets are searched in reverse.
     let reversed: Vec<u64> = negative.counts.iter().rev().copied().collect();
     if let Some((at, share)) = place_of(&reversed, rank) {
         return Some(-value(&negative, reversed.len() - 1 - at, 1.0 - share));
@@ -184,6 +194,8 @@ fn remove_bound(bounds: &mut Vec<f64>, counts: &mut Vec<u64>, target: f64) {
     }
 }
 
+/// Merges neighbouring buckets in groups of equal size, so that at most `target` remain. For example, 5
+/// buckets with a target of 3 are merged as 2, 2 and 1.
 fn limit_buckets(bounds: &mut Vec<f64>, counts: &mut Vec<u64>, target: f64) {
     let most = target as usize;
     if counts.len() <= most || !bounds.is_sorted() {
@@ -198,7 +210,7 @@ fn limit_buckets(bounds: &mut Vec<f64>, counts: &mut Vec<u64>, target: f64) {
     bounds.truncate(counts.len() - 1);
 }
 
-/// `convert_exponential_histogram_to_histogram`.
+/// Implements `convert_exponential_histogram_to_histogram`.
 pub fn with_bounds<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>) -> Result<Value<'a>> {
     let distribution = call.text(0, ctx)?.into_owned();
     if !["upper", "midpoint", "uniform", "random"].contains(&&*distribution) {
@@ -226,6 +238,8 @@ pub fn with_bounds<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>) -> Result<
     Ok(NIL)
 }
 
+/// Converts an exponential point into one with explicit `bounds`. Negative buckets are dropped, and the zero
+/// count is kept only if the first bound is 0.
 fn with_own_bounds<'a>(old: &mut Record<'a>, distribution: &str, bounds: &[f64]) -> Record<'a> {
     let mut point = Record::new(&POINTS[1]);
     point.attributes_mut().clone_from(old.attributes());
@@ -248,7 +262,8 @@ fn with_own_bounds<'a>(old: &mut Record<'a>, distribution: &str, bounds: &[f64])
     point
 }
 
-/// Adds `count` observations between `lower` and `upper` to the buckets that `bounds` divide.
+/// Distributes `count` observations that lie between `lower` and `upper` over the buckets that `bounds`
+/// defines.
 fn spread(counts: &mut [u64], count: u64, (lower, upper): (f64, f64), distribution: &str, bounds: &[f64]) {
     let place = |value: f64| bounds.iter().position(|bound| value <= *bound).unwrap_or(bounds.len());
     let add = |counts: &mut [u64], at: usize, count: u64| counts[at] = counts[at].saturating_add(count);

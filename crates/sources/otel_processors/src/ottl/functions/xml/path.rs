@@ -1,5 +1,8 @@
-//! Paths of XPath, as far as functions need them: steps with names, `*`, `text()`, `comment()` and attributes, and conditions on positions,
-//! values and parts of texts.
+//! The subset of XPath that the XML functions need.
+//!
+//! A step is a name, `.`, `*`, `text()`, `comment()` or an attribute. It can have conditions on position,
+//! existence, equality or a substring, as in `//item[2]/@id` or `/a/b[contains(@name, 'x')]`. `Path::parse`
+//! builds the steps, and `Path::select` applies each step to the results of the one before.
 
 use super::tree::{Content, ROOT, Tree, local};
 use crate::text_budget;
@@ -25,7 +28,7 @@ pub struct Path {
 
 #[derive(Debug)]
 struct Step {
-    /// Whether the step begins at all nodes within the present one.
+    /// Whether the step follows `//`, so that it also applies to all descendants of the current node.
     is_deep: bool,
     test: NodeTest,
     conditions: Vec<Condition>,
@@ -55,7 +58,7 @@ impl Path {
     /// Reads a path.
     ///
     /// # Errors
-    /// A part that the agent does not have.
+    /// Invalid syntax, or an XPath feature that is not supported.
     pub fn parse(text: &str) -> Result<Self> {
         let mut parser = Parser { rest: text.trim(), steps: 0 };
         let path = parser.path()?;
@@ -67,7 +70,7 @@ impl Path {
         }
     }
 
-    /// Places that the path names, in the order of the document.
+    /// Returns the nodes or attributes that the path selects, in document order.
     pub fn select(&self, tree: &Tree) -> Vec<Match> {
         self.from(tree, ROOT)
     }
@@ -94,7 +97,7 @@ impl Path {
         found
     }
 
-    /// Whether one of the named texts fulfils `test`.
+    /// Whether the text of any node or attribute that the path selects from `node` satisfies `test`.
     fn any_text(&self, tree: &Tree, node: usize, test: impl Fn(&str) -> bool) -> bool {
         self.from(tree, node).iter().any(|found| match found {
             Match::Node(node) => test(&tree.whole_text(*node)),
@@ -105,7 +108,7 @@ impl Path {
 
 impl Step {
     fn from(&self, tree: &Tree, node: usize) -> Vec<Match> {
-        // Nested conditions visit a node exponentially often.
+        // Nested conditions can visit a node exponentially often, so each visit is charged to the budget.
         if !text_budget::spend(size_of::<Match>() + tree.children(node).len()) {
             return Vec::new();
         }

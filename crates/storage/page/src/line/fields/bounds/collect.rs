@@ -1,4 +1,5 @@
-//! Finds the numeric fields of the lines of a page while it is encoded.
+//! Finds the numeric fields in the lines of a page while it is encoded, and the minimum and maximum of each.
+//! For example, `took=5ms` and `took=31ms` give the field `took` the range 5 to 31 for the unit `ms`.
 //!
 //! Each template is parsed once, and each column that holds a field is read up to its first non-numeric value. A rare line whose fields
 //! cannot be determined from its template is parsed individually.
@@ -96,6 +97,7 @@ impl TableValues<'_> {
                 return None;
             }
         }
+        // Parse the lines of the unproved templates one by one.
         let lines = self.lines.iter().zip(self.template_ids);
         let left = lines.filter(|(_, template)| is_parsed.get(**template as usize) != Some(&true));
         for (line, _) in left.take(left_lines) {
@@ -140,6 +142,7 @@ impl Fields {
             let position = self.by_name.len();
             let new = || Field { position, last_parsed: 0, ranges: Some(Vec::new()) };
             let field = self.by_name.entry_ref(name).or_insert_with(new);
+            // A field that occurs twice in one template or line gets no ranges, like one that is not numeric.
             let is_repeated = std::mem::replace(&mut field.last_parsed, self.parsed) == self.parsed;
             field.ranges = field.ranges.take().filter(|_| !is_repeated).and_then(|mut ranges| {
                 if let Segment::WholeValue { slot, .. } = value {
@@ -156,7 +159,7 @@ impl Fields {
         is_proved && self.by_name.len() <= NAMES_MAX
     }
 
-    /// The fields that have only numbers, in the order in which they came.
+    /// Returns the fields whose values are all numbers, in the order of their first occurrence.
     fn numeric(self, formats: u8) -> impl Iterator<Item = NumericField> {
         let mut fields = Vec::from_iter(self.by_name);
         fields.sort_unstable_by_key(|(_, field)| field.position);

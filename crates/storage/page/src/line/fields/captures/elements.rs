@@ -1,5 +1,10 @@
-//! A template as a list of bytes and values, in which a value can be replaced by the templates of its own
-//! column.
+//! Represents a template as a list of elements, each a literal byte or a value, so that text can be matched
+//! against the template without reading its values.
+//!
+//! For a value, only the bytes that it may contain are known. `run`, `compare_text` and `find` either give a
+//! result that holds for all values, or name the value on which the result depends. The caller can then learn
+//! more about that value: `read_bytes_of` reads the exact set of bytes from its column, and `variants`
+//! replaces it with each template of its nested table.
 
 use crate::line::fields::flat_template::{FlatTemplate, Next, Position};
 use crate::line::layout::alphabet::Alphabet;
@@ -64,7 +69,7 @@ impl PossibleBytes {
     }
 }
 
-/// The result depends on the content of a value.
+/// Reports that a result depends on the content of a value.
 pub struct Ambiguity {
     /// Position of the value in the elements.
     pub value: usize,
@@ -72,7 +77,7 @@ pub struct Ambiguity {
 
 /// Result of comparing elements with a text.
 pub enum Comparison {
-    /// The text matches up to this element.
+    /// The text matches, and ends just before this element.
     MatchUpTo(usize),
     /// The result depends on this value.
     DependsOn(usize),
@@ -195,8 +200,9 @@ impl<'t> Elements<'t> {
         Self(elements)
     }
 
-    /// Skips the run of `bytes` that starts at `at`, and returns where it ends. Also returns an ambiguity if
-    /// the run may be empty.
+    /// Skips the run of bytes from the set `bytes` that starts at `at`, and returns the element at which it
+    /// ends, with an ambiguity if the run may be empty. Fails if a value may contain other bytes, so that the
+    /// run may end inside it.
     pub fn run(&self, at: usize, bytes: &ByteSet) -> Result<(usize, Option<Ambiguity>), Ambiguity> {
         let mut may_be_empty = Some(Ambiguity { value: at });
         for (here, element) in self.0.iter().enumerate().skip(at) {
@@ -263,7 +269,8 @@ impl<'t> Elements<'t> {
         Ok(None)
     }
 
-    /// Whether `text` can start within the value at `at`.
+    /// Whether `text` can start within the value at `at`: either the value can contain all of it, or the
+    /// value can end with a prefix of it and the following elements can match the rest.
     fn can_start_in(&self, at: usize, possible_bytes: &PossibleBytes, text: &[u8]) -> bool {
         let prefix_len = text.iter().take_while(|byte| possible_bytes.contains(**byte)).count();
         let can_continue = |len: usize| {

@@ -13,11 +13,12 @@ type SlotUse = (u32, bool);
 #[derive(Debug)]
 pub struct ColumnGroup {
     pub columns: Vec<usize>,
-    /// Slots of each of the columns, ordered by template, then by slot.
+    /// The slots that use a column of this group, ordered by template and then by slot. They are the same for
+    /// every column of the group.
     slots: Vec<SlotUse>,
 }
 
-/// Slots that one template has in a column.
+/// Summary of the slots that one template has in each column of a group.
 #[derive(Clone, Copy, Debug, Default)]
 struct TemplateSlots {
     /// Position of the first one in [`ColumnGroup::slots`].
@@ -78,6 +79,8 @@ impl ColumnGroup {
         }
     }
 
+    /// Returns the positions of the projected values of `rows`. A running sum of the templates' slot counts
+    /// gives the position of each text's first value.
     fn select(
         &self,
         templates: &[TemplateSlots],
