@@ -133,7 +133,7 @@ pub fn minute(text: &str) -> Result<i32> {
     let invalid = || Error::invalid(format!("couldn't parse timestamp {text}, invalid format"));
     let (hour, minute) = text.split_once(':').ok_or_else(invalid)?;
     let (Ok(hour), Ok(minute)) = (hour.parse::<i32>(), minute.parse::<i32>()) else { return Err(invalid()) };
-    let total = hour * 60 + minute;
+    let total = hour.saturating_mul(60).saturating_add(minute);
     if (0..60).contains(&minute) && (0..=24 * 60).contains(&total) { Ok(total) } else { Err(invalid()) }
 }
 

@@ -197,6 +197,7 @@ fn numbers() {
             "{{ addf 0.1 0.2 }} {{ subf 5 2.5 1 }} {{ mulf 1.1 1.1 }} {{ divf 10 4 2 }} {{ divf 1 3 }}",
             "0.3 1.5 1.21 1.25 0.3333333333333333",
         ),
+        (r#"{{ maxf "Inf" "NaN" }} {{ minf "NaN" "-Inf" }} {{ minf 1 "NaN" }}"#, "+Inf -Inf NaN"),
         ("{{ max 1 5 3 }} {{ min 4 2 9 }} {{ maxf 1.5 2.5 }} {{ minf 1.5 2.5 }}", "5 2 2.5 1.5"),
         (
             "{{ int \"3.7\" }} {{ int \"abc\" }} {{ int \"010\" }} {{ float64 \"3.5\" }} {{ float64 \"x\" }} {{ int true }}",

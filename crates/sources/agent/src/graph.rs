@@ -314,23 +314,21 @@ impl Graph {
     fn check_cycles(&self) -> Result<()> {
         // A step is finished once all steps downstream of it are finished. Steps that never finish are in a cycle or lead to one.
         let mut is_finished = vec![false; self.nodes.len()];
-        for _ in 0..self.nodes.len() {
-            let ready = (0..self.nodes.len()).filter(|at| !is_finished[*at]).find(|at| {
-                let next = &self.nodes[*at].next;
-                let next =
-                    [&next.logs, &next.metrics, &next.traces].into_iter().flat_map(|route| &route.nodes);
-                next.into_iter().all(|next| is_finished[*next])
-            });
-            match ready {
-                Some(at) => is_finished[at] = true,
-                None => {
-                    let circle = is_finished.iter().position(|is_finished| !is_finished);
-                    let name = circle.map_or("", |at| &self.nodes[at].name);
-                    return Err(Error::invalid(format!(
-                        "send_to leads from the processor {name:?} back to it"
-                    )));
-                }
+        let unfinished_after = |is_finished: &[bool], at: usize| {
+            let next = &self.nodes[at].next;
+            let next = [&next.logs, &next.metrics, &next.traces].into_iter().flat_map(|route| &route.nodes);
+            next.copied().find(|next| !is_finished[*next])
+        };
+        while let Some(mut at) = is_finished.iter().position(|is_finished| !is_finished) {
+            // A walk over as many unfinished steps as there are steps has entered a cycle.
+            for _ in 0..self.nodes.len() {
+                at = unfinished_after(&is_finished, at).unwrap_or(at);
             }
+            if unfinished_after(&is_finished, at).is_some() {
+                let name = &self.nodes[at].name;
+                return Err(Error::invalid(format!("send_to leads from the processor {name:?} back to it")));
+            }
+            is_finished[at] = true;
         }
         Ok(())
     }

@@ -67,7 +67,7 @@ async fn a_longer_time_keeps_short_alerts_quiet() {
     assert_eq!(row(&table, "alerts "), ["7", "1"], "{table}");
     assert_eq!(row(&table, "of them over within 5 minutes"), ["6", "0"], "{table}");
     assert_eq!(row(&table, "messages"), ["14", "2"], "{table}");
-    assert_eq!((table.matches("does not ring").count(), table.matches(" later").count()), (6, 1), "{table}");
+    assert_eq!((table.matches("does not fire").count(), table.matches(" later").count()), (6, 1), "{table}");
     let higher = run_on(&server, &["rules", "replay", "Slow", "--threshold", "9.9", "--since", "3h"]);
     assert_eq!(row(&higher, "alerts "), ["7", "0"], "{higher}");
 

@@ -161,12 +161,13 @@ fn general_form(value: f64, format: u8, precision: i32) -> String {
     format!("{value:.decimals$}")
 }
 
-/// Returns the larger number, or NaN if either is NaN. It stands in for Go's `math.Max`.
+/// Returns the larger number. As in Go's `math.Max`, +Inf wins over NaN, and NaN over all other numbers.
 pub fn max(a: f64, b: f64) -> f64 {
-    if a.is_nan() || b.is_nan() { f64::NAN } else { a.max(b) }
+    let larger = a.max(b);
+    if (a.is_nan() || b.is_nan()) && larger != f64::INFINITY { f64::NAN } else { larger }
 }
 
-/// Returns the smaller number, or NaN if either is NaN. It stands in for Go's `math.Min`.
+/// Returns the smaller number. As in Go's `math.Min`, -Inf wins over NaN, and NaN over all other numbers.
 pub fn min(a: f64, b: f64) -> f64 {
-    if a.is_nan() || b.is_nan() { f64::NAN } else { a.min(b) }
+    -max(-a, -b)
 }

@@ -73,10 +73,8 @@ impl BucketSeries {
         buckets.dedup_by_key(|bucket| bucket.0);
         let last = buckets.last()?;
         let count = self.count.unwrap_or(last.1).max(last.1);
-        let custom_values: Vec<f64> =
-            buckets.iter().map(|bucket| bucket.0).filter(|bound| bound.is_finite()).collect();
-        let mut cumulative: Vec<f64> =
-            buckets.iter().take(custom_values.len()).map(|bucket| bucket.1).collect();
+        let (custom_values, mut cumulative): (Vec<f64>, Vec<f64>) =
+            buckets.into_iter().filter(|(bound, _)| bound.is_finite()).unzip();
         cumulative.push(count);
         let mut previous = 0.0;
         let counts: Vec<f64> =

@@ -152,6 +152,16 @@ fn classic_histograms_become_native() {
 }
 
 #[test]
+fn a_bucket_up_to_minus_infinity_does_not_shift_the_counts() {
+    let text = "# TYPE h histogram\nh_bucket{le=\"-Inf\"} 0\nh_bucket{le=\"1\"} 5\nh_bucket{le=\"+Inf\"} 7\n";
+    let mut out = Lines::default();
+    let mut visitor = CustomBuckets::new(&mut out, false);
+    ExpositionFormat::Text.decode(text.as_bytes(), HistogramForm::Classic, &mut visitor).unwrap();
+    visitor.finish().unwrap();
+    assert!(out.0[1].ends_with("counts: [5.0, 2.0] } [1.0]"), "{:?}", out.0);
+}
+
+#[test]
 fn numbers_in_labels() {
     for (value, text) in [
         (1.0, "1.0"),

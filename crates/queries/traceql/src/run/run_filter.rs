@@ -212,14 +212,17 @@ fn allowed_durations_ns(condition: &FieldExpr) -> Option<RangeInclusive<i64>> {
     else {
         return None;
     };
-    match binary.op {
+    let allowed = match binary.op {
         FieldOp::Compare(Comparison::Equal) => Some(*ns..=*ns),
         FieldOp::Compare(Comparison::Greater) => Some(ns.checked_add(1)?..=i64::MAX),
         FieldOp::Compare(Comparison::GreaterEqual) => Some(*ns..=i64::MAX),
         FieldOp::Compare(Comparison::Less) => Some(i64::MIN..=ns.checked_sub(1)?),
         FieldOp::Compare(Comparison::LessEqual) => Some(i64::MIN..=*ns),
         _ => None,
-    }
+    }?;
+    // A span that ends before it starts is stored with a negative duration, which queries take for 0.
+    let start = if allowed.contains(&0) { i64::MIN } else { *allowed.start() };
+    (*allowed.end() >= 0).then_some(start..=*allowed.end())
 }
 
 /// Outcomes of a condition for the forms of one dictionary.
@@ -304,11 +307,15 @@ mod tests {
             ("{ duration < 2ns }", i64::MIN..=1),
             ("{ duration <= 2ns }", i64::MIN..=2),
             ("{ duration = 2ns }", 2..=2),
+            ("{ duration > 0s }", 1..=i64::MAX),
+            ("{ duration >= 0s }", i64::MIN..=i64::MAX),
+            ("{ duration = 0s }", i64::MIN..=0),
         ] {
             let filter = filter_of(text);
             assert_eq!((filter.durations_ns, filter.of_span.len()), (vec![allowed], 0), "{text}");
         }
-        for text in ["{ duration != 2ns }", "{ duration > 2.5 }", "{ span.wait > 2ns }"] {
+        for text in ["{ duration != 2ns }", "{ duration < 0s }", "{ duration > 2.5 }", "{ span.wait > 2ns }"]
+        {
             let filter = filter_of(text);
             assert_eq!((filter.durations_ns.len(), filter.of_span.len()), (0, 1), "{text}");
         }

@@ -6,6 +6,8 @@ use futures_util::StreamExt as _;
 use hashbrown::HashMap;
 use model::sample::{Histogram, Sample};
 use model::{Labels, Projection, Run, Select, Selection, Signal, Tenant, TimeRange};
+use query::promql::run::sample;
+use std::cmp::Reverse;
 use wire::prometheus::read::ReadQuery;
 
 /// Maximum number of samples of one query, which are all held at once. Prometheus' remote read has the same default.
@@ -23,13 +25,15 @@ pub struct StoredSeries {
 }
 
 impl StoredSeries {
-    /// Sorts the samples by time and removes duplicates. If several floats share a timestamp, the greatest is
-    /// kept. If several histograms do, the first is kept.
+    /// Sorts the samples by time. Of several samples with one timestamp, it keeps the one that PromQL uses.
     pub fn sort(&mut self) {
-        self.floats.sort_by(|a, b| a.0.cmp(&b.0).then(b.1.total_cmp(&a.1)));
-        self.floats.dedup_by_key(|sample| sample.0);
-        self.histograms.sort_by_key(|sample| sample.0);
-        self.histograms.dedup_by_key(|sample| sample.0);
+        self.floats.sort_unstable_by_key(|(ts_ms, value)| (*ts_ms, Reverse(value.to_bits())));
+        self.floats.dedup_by_key(|(ts_ms, _)| *ts_ms);
+        let key = |stored: &Histogram| Reverse(sample::histogram::Histogram::from_stored(stored).sort_key());
+        self.histograms.sort_by(|a, b| a.0.cmp(&b.0).then_with(|| key(&a.1).cmp(&key(&b.1))));
+        self.histograms.dedup_by_key(|(ts_ms, _)| *ts_ms);
+        let has_histogram = |ts_ms| self.histograms.binary_search_by_key(&ts_ms, |(ts_ms, _)| *ts_ms).is_ok();
+        self.floats.retain(|(ts_ms, _)| !has_histogram(*ts_ms));
     }
 }
 
@@ -85,4 +89,22 @@ fn add_run(series: &mut StoredSeries, run: &Run) -> Result<()> {
         }
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn of_two_floats_at_one_time_the_one_of_promql_is_kept() {
+        let values = [1.0, -1.0, 0.0, 2.0, -2.0, f64::INFINITY];
+        for (first, second) in values.into_iter().flat_map(|first| values.map(|second| (first, second))) {
+            let floats = vec![(2, first), (1, 5.0), (2, second)];
+            let mut promql = sample::Samples { floats: floats.clone(), ..Default::default() };
+            let mut stored = StoredSeries { floats, ..Default::default() };
+            promql.sort_and_dedup();
+            stored.sort();
+            assert_eq!(stored.floats, promql.floats);
+        }
+    }
 }

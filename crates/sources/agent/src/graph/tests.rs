@@ -251,6 +251,10 @@ fn wrong_ways_are_refused() {
             "processors: [{name: p, type: loki, send_to: [q]}, {name: q, type: loki, send_to: [p]}]",
             "send_to leads from the processor \"p\" back to it",
         ),
+        (
+            "processors: [{name: p, type: loki, send_to: [q]}, {name: q, type: loki, send_to: [q]}]",
+            "send_to leads from the processor \"q\" back to it",
+        ),
         ("processors: [{name: p, type: span}]", "processor \"p\": there is no processor \"span\""),
         (
             "prometheus: {scrape_configs: [{job_name: w}], send_to: {w: [b]}}",

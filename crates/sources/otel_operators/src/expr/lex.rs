@@ -17,10 +17,10 @@ pub enum Token<'a> {
 pub fn tokens(source: &str) -> Result<Vec<Token<'_>>> {
     let (mut tokens, mut rest) = (Vec::new(), source.trim_start());
     while !rest.is_empty() {
-        if let Some((_, end)) =
+        if let Some((start, end)) =
             [("//", "\n"), ("/*", "*/")].into_iter().find(|(start, _)| rest.starts_with(start))
         {
-            rest = rest.split_once(end).map_or("", |(_, after)| after.trim_start());
+            rest = rest[start.len()..].split_once(end).map_or("", |(_, after)| after.trim_start());
             continue;
         }
         if tokens.len() == TOKENS_MAX {
@@ -108,5 +108,15 @@ fn string(rest: &str, quote: char) -> Option<(Token<'_>, &str)> {
                 None => out.extend(['\\', escape]),
             },
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_start_of_a_comment_is_no_part_of_its_end() {
+        assert_eq!(tokens("1 /*/ c */ + /**/ 2").unwrap().len(), 3);
     }
 }

@@ -89,7 +89,7 @@ fn print_alerts([before, after]: [&Value; 2]) {
         let other = same.map(|at| after.remove(at));
         let change = match &other {
             None if alert["end"].is_null() => Colors::stdout().dim("not yet"),
-            None => Colors::stdout().dim("does not ring"),
+            None => Colors::stdout().dim("does not fire"),
             Some(other) => shift_text(nanoseconds(&other["start"]) - nanoseconds(&alert["start"])),
         };
         rows.push(vec![labels_text(&alert["labels"]), time(&alert["start"]), time(&alert["end"]), change]);
@@ -99,7 +99,7 @@ fn print_alerts([before, after]: [&Value; 2]) {
             labels_text(&alert["labels"]),
             time(&alert["start"]),
             time(&alert["end"]),
-            "rings only then".to_owned(),
+            "fires only then".to_owned(),
         ]
     }));
     if !rows.is_empty() {
@@ -184,8 +184,9 @@ fn changed(group: &Value, options: &RulesReplayOptions) -> Result<Value> {
 /// Replaces the number at the end of `expr` with `threshold`. Returns `None` if `expr` does not end in a comparison with a number.
 fn with_threshold(expr: &str, threshold: f64) -> Option<String> {
     let expr = expr.trim_end();
-    let at = expr.rfind(|c: char| c.is_whitespace() || OPERATOR_ENDS.contains(&c))? + 1;
-    expr[at..].parse::<f64>().ok()?;
+    let (_, number) = expr.rsplit_once(|c: char| c.is_whitespace() || OPERATOR_ENDS.contains(&c))?;
+    number.parse::<f64>().ok()?;
+    let at = expr.len() - number.len();
     let before = expr[..at].trim_end();
     let operator = before.strip_suffix("bool").map_or(before, str::trim_end);
     // A comparison in parentheses is not the last operation.
@@ -223,6 +224,7 @@ mod tests {
             ("(a > 5)", None),
             ("sum(a > 5", None),
             ("absent(up)", None),
+            ("absent(up{job=\"a\u{a0}b\"})", None),
             ("a > b", None),
             ("a + 5", None),
         ] {

@@ -41,6 +41,7 @@ fn mistakes_are_named() {
     for (repetition, words) in [
         (repetition(&["someday"], "22:00", "06:00", ""), "someday"),
         (repetition(&[], "25:00", "06:00", ""), "25:00"),
+        (repetition(&[], "71582789:00", "06:00", ""), "71582789:00"),
         (repetition(&[], "24:00", "06:00", ""), "must be a time between"),
         (repetition(&[], "22:00", "six", ""), "six"),
         (repetition(&[], "22:00", "06:00", "Europe/Paradise"), "unknown time zone"),

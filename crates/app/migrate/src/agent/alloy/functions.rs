@@ -49,18 +49,21 @@ fn of_unchanged_texts(name: &str, arguments: &[Value]) -> Option<Value> {
     })
 }
 
-/// Returns the first value that is not empty. If that is a variable, which may be unset, the next value
-/// becomes its default: `${A}` and `x` give `${A:-x}`.
+/// Returns the first value that is not empty. A variable may be unset, so a plain text after it becomes its
+/// default: `${A}` and `x` give `${A:-x}`. No other value can be written as a default, so before such a value,
+/// the variable is kept only if it is set now.
 fn coalesced(values: &[Value]) -> Option<Value> {
-    let is_empty = |value: &&Value| !crate::tree::is_empty(value);
-    let mut rest = values.iter().filter(is_empty);
-    let first = rest.next()?;
-    let variable = first.as_str().and_then(|text| text.strip_prefix("${")?.strip_suffix('}'));
-    match (variable, rest.next()) {
-        (Some(name), Some(Value::String(default))) if !name.contains([':', '}']) => {
-            Some(format!("${{{name}:-{default}}}").into())
+    let mut rest = values.iter().filter(|value| !crate::tree::is_empty(value)).peekable();
+    loop {
+        let first = rest.next()?;
+        let name = first.as_str().and_then(|text| text.strip_prefix("${")?.strip_suffix('}'));
+        match (name.filter(|name| !name.contains([':', '}'])), rest.peek()) {
+            (Some(name), Some(Value::String(default))) if !default.contains('}') => {
+                return Some(format!("${{{name}:-{default}}}").into());
+            }
+            (Some(_), Some(_)) if placeholder::replaced(first) == "" => {}
+            _ => return Some(first.clone()),
         }
-        _ => Some(first.clone()),
     }
 }
 
@@ -431,5 +434,18 @@ mod tests {
         assert_eq!(call("coalesce", &[variable, json!("x")]), Some(json!("${HOST:-x}")));
         let path = std::env::var("PATH").unwrap();
         assert_eq!(call("string.to_upper", &[json!("${PATH}")]), Some(json!(path.to_uppercase())));
+    }
+
+    #[test]
+    fn coalesce_gives_the_first_value_that_is_not_empty_once_variables_are_replaced() {
+        let values = [json!("${PATH}"), json!("${TREFOIL_NEVER_SET}"), json!(""), json!("x"), json!(7)];
+        let count = values.len();
+        for number in 0..count.pow(3) {
+            let arguments = [1, count, count * count].map(|unit| values[number / unit % count].clone());
+            let mut replaced = arguments.iter().map(placeholder::replaced);
+            let expected = replaced.find(|value| *value != "").unwrap_or(json!(""));
+            let found = placeholder::replaced(&call("coalesce", &arguments).unwrap());
+            assert_eq!(found, expected, "{arguments:?}");
+        }
     }
 }

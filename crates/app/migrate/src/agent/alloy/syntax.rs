@@ -291,19 +291,21 @@ impl Parser {
 
     /// Parses a value and the field and index accesses that follow it.
     fn operand(&mut self, depth: usize) -> Result<Expression> {
-        let mut value = self.value(depth)?;
-        for _ in 0..OPERATORS_MAX {
-            let key = if self.take("[") {
-                let key = self.expression(depth + 1)?;
+        let (mut value, mut keys) = (self.value(depth)?, Vec::new());
+        while keys.len() < OPERATORS_MAX {
+            if self.take("[") {
+                keys.push(self.expression(depth + 1)?);
                 self.expect("]")?;
-                key
             } else if self.take(".") {
+                // The lexer reads `a.b` as one token, although it has two accesses.
                 let Token::Path(path) = self.next() else { bail!("{}: a name is expected", self.place()) };
-                Expression::Literal(path.into())
+                keys.extend(path.split('.').map(|name| Expression::Literal(name.into())));
             } else {
+                for key in keys {
+                    value = Expression::Call(ACCESS.to_owned(), vec![value, key]);
+                }
                 return Ok(value);
-            };
-            value = Expression::Call(ACCESS.to_owned(), vec![value, key]);
+            }
         }
         bail!("{}: more than {OPERATORS_MAX} values are joined", self.place())
     }
@@ -375,6 +377,12 @@ impl Parser {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn each_field_after_a_call_is_an_access_of_its_own() {
+        let value = |text: &str| parse(&format!("x {{ y = {text} }}")).unwrap()[0].attribute("y").cloned();
+        assert_eq!(value("f().a.b"), value(r#"f()["a"]["b"]"#));
+    }
 
     #[test]
     fn blocks_and_expressions_are_read() {

@@ -9,7 +9,7 @@ pub enum IpMatcher {
     /// Addresses of one family from `first` to `last`, both inclusive.
     Range { first: IpAddr, last: IpAddr },
     /// A single IPv6 address with a zone. It matches nothing, because zones are not recognised in texts.
-    ZonedDateTime,
+    WithZone,
 }
 
 impl IpMatcher {
@@ -26,7 +26,7 @@ impl IpMatcher {
     fn single(text: &str) -> Option<Self> {
         if let Some((address, zone)) = text.split_once('%') {
             let is_v6 = address.parse::<std::net::Ipv6Addr>().is_ok();
-            return (is_v6 && !zone.is_empty()).then_some(Self::ZonedDateTime);
+            return (is_v6 && !zone.is_empty()).then_some(Self::WithZone);
         }
         let address = text.parse().ok()?;
         Some(Self::Range { first: address, last: address })
@@ -65,7 +65,7 @@ impl IpMatcher {
             // All IPv4 addresses compare less than all IPv6 addresses, so another family is never in the
             // range.
             Self::Range { first, last } => *first <= address && address <= *last,
-            Self::ZonedDateTime => false,
+            Self::WithZone => false,
         }
     }
 
