@@ -50,7 +50,7 @@ pub fn use_small_pages() {
     let _ = base::platform::disable_huge_pages();
 }
 
-/// Settings with which the allocator takes less memory for a little more processor time.
+/// Allocator settings that trade a little CPU time for lower memory use.
 const SMALL: [(&str, &str); 2] = [
     // Returns freed memory to the OS immediately, which cuts memory use by a sixth.
     ("MIMALLOC_PURGE_DELAY", "0"),
@@ -71,8 +71,9 @@ pub fn restart_with_less_memory() {
     }
 }
 
-/// Lets an agent keep freed memory for 100 ms. Processors free and allocate the same amount for each request, and would otherwise spend a
-/// third of their time getting that memory back from the OS.
+/// Lets an agent keep freed memory for 100 ms, if the purge delay is set to 0. The agent's processors free
+/// and allocate the same amount for each request, and would otherwise spend a third of their time getting
+/// that memory back from the OS.
 pub fn keep_freed_memory_briefly() {
     if std::env::var_os(SMALL[0].0).is_some_and(|delay| delay == SMALL[0].1) {
         #[expect(

@@ -83,7 +83,8 @@ impl Greeting {
         self.print();
     }
 
-    /// Prints the greeting. The server runs on if nobody reads it.
+    /// Prints the greeting. Write errors are ignored, so that the server keeps running if standard output is
+    /// closed.
     fn print(&self) {
         let text = self.text(Colors::stdout(), &program()).replace(output::escape(), "\x1b");
         let _ = std::io::stdout().write_all(text.as_bytes());

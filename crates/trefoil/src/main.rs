@@ -18,7 +18,8 @@ use server::error_text;
 use std::process::ExitCode;
 use std::time::Duration;
 
-/// Time for an orderly shutdown after the panic of a needed task. The shutdown may wait for the task that is gone.
+/// Time allowed for an orderly shutdown after an essential task has panicked. It is limited because the
+/// shutdown may wait for that task forever.
 const SHUTDOWN_AFTER_PANIC: Duration = Duration::from_secs(30);
 
 fn main() -> ExitCode {

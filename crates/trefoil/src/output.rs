@@ -1,8 +1,9 @@
-//! Printing macros that replace the `std` macros, which panic when the reader of a pipe has seen enough, as
-//! in `trefoil query … | head`.
+//! Printing macros that replace the `std` macros, which panic when the reader closes the pipe, as in `trefoil
+//! query … | head`.
 //!
-//! Stored texts can have control characters that clear a terminal, change its title or write into its clipboard. Standard output shows
-//! them as `\x1b` there. Files and pipes get texts as they are.
+//! Stored texts can contain control characters that clear a terminal, change its title or write to its
+//! clipboard. If standard output is a terminal, they are shown as escapes such as `\x1b`. Files and pipes get
+//! texts unchanged.
 
 use std::fmt::Arguments;
 use std::hash::{BuildHasher as _, Hasher as _, RandomState};
@@ -43,7 +44,7 @@ fn for_terminal(text: &str) -> String {
     text.split(escape()).map(visible).collect::<Vec<_>>().join("\x1b")
 }
 
-/// `text` with visible control characters, except for ends of lines and tabulators.
+/// Escapes the control characters in `text`, except for line feeds and tabs.
 pub fn visible(text: &str) -> String {
     let mut visible = String::with_capacity(text.len());
     let mut rest = text.chars().peekable();

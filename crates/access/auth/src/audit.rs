@@ -12,7 +12,8 @@ use serde::Serialize;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// Maximum number of characters in a field of an entry. Longer text is truncated.
+/// Maximum number of characters in the `details`, `request` and `tenant` of an entry. Longer text is
+/// truncated.
 const TEXT_CHARS_MAX: usize = 2_000;
 
 /// Minimum interval between two entries about wrong tokens from the same address.

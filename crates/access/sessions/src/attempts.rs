@@ -57,7 +57,9 @@ pub struct AttemptLimits {
     pub callbacks: AttemptLimit,
     /// Limit on new sessions and personal tokens per person.
     pub creations: AttemptLimit,
+    /// Limit on new device-flow logins per address.
     pub devices_by_client: AttemptLimit,
+    /// Limit on new device-flow logins of all clients together.
     pub devices: AttemptLimit,
     /// Limit on wrong device-flow user codes per person.
     pub user_codes: AttemptLimit,

@@ -97,7 +97,10 @@ impl Cipher {
     }
 }
 
-/// Derives a key for one value. Anybody can have values encrypted by starting a sign-in, and GCM permits only 2³² random nonces per key.
+/// Derives the AES key for one value from its random `salt`. Each key is used once, so the nonce can be zero.
+///
+/// A single key with random nonces would be unsafe: GCM permits only 2³² of them per key, and anybody can
+/// have values encrypted by starting a sign-in.
 fn derive(secret: &hmac::Key, salt: &[u8]) -> Option<(LessSafeKey, Nonce)> {
     let key = hmac::sign(secret, &[b"trefoil sessions 1", salt].concat());
     Some((

@@ -1,4 +1,10 @@
-//! Identifies the sender of a request and their current permissions. The submodules implement the sign-in methods.
+//! Identifies the sender of a request and their current permissions. The submodules implement the sign-in
+//! methods.
+//!
+//! A session cookie, a token or a proxy's header is first turned into a `Proof`. `authenticate` then updates
+//! this node's view of the sessions, and has the provider confirm the person again if that is due. Finally,
+//! `principal` checks that the proof is still valid, applies the current role bindings to the person, and
+//! narrows the result to the limits of the token, if there is one.
 
 mod access_token;
 mod credentials;
@@ -181,6 +187,8 @@ impl SignIn {
                 return Ok(self.roles.principal(person));
             }
         };
+        // The token belongs to an account that is specific to one browser, so only a sign-in in that browser
+        // can renew it.
         let is_of_browser = credential.token.is_some() && account.id != Account::id_of(&account.person);
         let person = self.current_person(&account).map_err(|rejection| match rejection {
             Rejection::Expired(text) if is_of_browser => Rejection::Expired(format!(
@@ -222,6 +230,9 @@ impl SignIn {
         credential.expires_ns.min(credential.created_ns.saturating_add(lifetime.0))
     }
 
+    /// Returns the person of `account`, or 401 if the sign-in no longer holds. A local user is checked
+    /// against the current configuration. Any other person must have been confirmed by the provider within
+    /// `session_lifetime`.
     fn current_person(&self, account: &Account) -> Result<Person, Rejection> {
         if account.person.method == SignInMethod::Local {
             let profile = self
@@ -256,6 +267,8 @@ impl SignIn {
         (!is_missing).then_some(issuer)
     }
 
+    /// Converts `profile` into a person. It keeps every group that a role binding names, and other groups up
+    /// to `UNBOUND_GROUP_BYTES_MAX`.
     fn person(&self, method: SignInMethod, profile: Profile) -> Person {
         let Profile { subject, name, mut groups, .. } = profile;
         groups.sort_unstable();

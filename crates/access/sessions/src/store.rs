@@ -118,6 +118,8 @@ impl SessionStore {
         )
     }
 
+    /// Makes one attempt of `change`. Returns `None` if the edits were not written, so that the change is
+    /// tried again.
     async fn try_change(&self, turn: Turn<'_>, decide: Decide<'_>) -> Result<Option<()>> {
         let mut collection = self.collection.lock().await;
         self.read(&mut collection).await?;

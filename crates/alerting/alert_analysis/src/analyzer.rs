@@ -13,10 +13,12 @@ use rules::engines::{Engines, Scope};
 use std::sync::Arc;
 use tokio::time::Instant;
 
-/// Answers the evaluator from the diagnosis and the groups of errors. By default it knows only the stored data.
+/// Gives the rule evaluator the results of the diagnosis and the error groups. The default analyzer uses only
+/// the stored logs, metrics and traces.
 #[derive(Default)]
 pub struct Analyzer {
-    /// States of errors; `None` if all are unresolved.
+    /// The states that users have given to errors, such as resolved; `None` if all errors count as
+    /// unresolved.
     pub(crate) marks: Option<MarkStore>,
     pub(crate) integrations: Catalog,
     /// The changes of the server that explain missing data.

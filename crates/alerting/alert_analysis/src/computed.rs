@@ -10,7 +10,8 @@ use rules::computed::{Computation, FAILED_REQUESTS, FINDINGS, MEAN_DURATION, REQ
 use rules::engines::{ComputedMetrics, Engines, Scope};
 use rules::expand::METRIC_NAME;
 
-/// Fewest requests whose mean duration is reported. One download says nothing about a service.
+/// Minimum number of requests for which a mean duration is reported. A single slow download says nothing
+/// about a service.
 const TIMED_REQUESTS_MIN: f64 = 5.0;
 
 impl ComputedMetrics for Analyzer {
@@ -77,7 +78,10 @@ fn labels_of(engines: &Engines, service: &ServiceId, own: &[(&str, &str)]) -> La
     Labels::from_pairs(all.filter(|(_, value)| !value.is_empty()))
 }
 
-/// A finding may quote a log line. The Alertmanager cannot escape that quote, because the summary is no label of the alert.
+/// Replaces the characters that form links and mentions in notifications with harmless ones.
+///
+/// A finding may quote a log line. The Alertmanager cannot escape that quote, because the summary is not a
+/// label of the alert.
 fn without_markup(text: &str) -> String {
     let plain = |c| match c {
         '<' => '‹',

@@ -1,4 +1,10 @@
-//! Evidence of alerts on logs and traces: the newest lines or the slowest traces behind an alert, and a link to exactly these.
+//! Evidence of alerts on logs and traces: the newest log lines or the slowest traces behind an alert, and a
+//! link to them.
+//!
+//! `Question::new` takes the log or span query out of the rule's expression, and adds the labels of the
+//! firing series as filters. For example, the series `{pod="a"}` of `sum by (pod) (rate({app="shop"}[5m]))`
+//! gives the query `{app="shop"} | pod="a"` and a window of 5 minutes. `answer` runs that query, and `url`
+//! links to it.
 
 mod past_alert;
 
@@ -151,7 +157,9 @@ impl Question {
     }
 }
 
-/// The annotations with the sentences about a service and with the rows behind an alert. Each part comes with its link.
+/// Builds the annotations `evidence` and `evidence_url`. Each argument is a text and its link: the sentences
+/// about the service, and the log lines or traces behind the alert. The link to the lines or traces is
+/// preferred.
 pub(crate) fn annotations(about_service: (String, String), rows: (String, String)) -> Vec<(String, String)> {
     let ((sentences, service_url), (rows, rows_url)) = (about_service, rows);
     let url = if rows.is_empty() || rows_url.is_empty() { service_url } else { rows_url };
@@ -162,7 +170,7 @@ pub(crate) fn annotations(about_service: (String, String), rows: (String, String
     vec![(EVIDENCE.to_owned(), texts.join("\n")), (EVIDENCE_URL.to_owned(), url)]
 }
 
-/// The first window of lines in an expression.
+/// The leftmost range aggregation in `expr`, such as `rate({app="shop"}[5m])`.
 fn first_range(expr: &MetricExpr) -> Option<&RangeAggregation> {
     match expr {
         MetricExpr::Range(range) => Some(range),
@@ -182,7 +190,8 @@ fn subquery_range_ns(expr: &PromExpr) -> i64 {
     inner_ns.saturating_add(range_ms.saturating_mul(base::unit::MS_NS))
 }
 
-/// Conditions on the fields by which spans are grouped, for the group in which each field has its `value`.
+/// Returns TraceQL conditions that select one group of `by (...)`. `value` gives the group's value for each
+/// field. Only attributes and the span name are tested.
 fn conditions<'a>(aggregate: &MetricsAggregate, value: &dyn Fn(&str) -> Option<&'a str>) -> Vec<String> {
     let FirstStage::Range { by, .. } = &aggregate.stage else { return Vec::new() };
     let texts =
@@ -190,7 +199,8 @@ fn conditions<'a>(aggregate: &MetricsAggregate, value: &dyn Fn(&str) -> Option<&
     let conditions = texts.filter_map(|field| {
         let name = field.to_string();
         let value = value(&name)?;
-        // Labels do not tell the type of the attribute.
+        // A label does not show the type of the attribute, so a number or boolean is compared both as a
+        // string and as a literal.
         let is_number = value.parse::<f64>().is_ok() || matches!(value, "true" | "false");
         Some(if is_number {
             format!("({name} = {} || {name} = {value})", GoQuoted(value))

@@ -1,4 +1,11 @@
-//! Finds the evidence of alerts that begin to fire, and the services that make theirs fail.
+//! Finds the evidence of alerts that begin to fire, and the other services that cause their failures.
+//!
+//! `explain` works against a deadline, and leaves out whatever it cannot find in time:
+//!
+//! - In the first half of the time, it reads the service graph and finds the service of each alert.
+//! - It runs at most one diagnosis, which all alerts share.
+//! - It searches for the evidence of `SEARCHES_MAX` alerts at a time (`Case::evidence`). If too little time
+//!   is left when an alert's turn comes, that alert gets only a note and a link.
 
 use crate::Analyzer;
 use crate::evidence::{self, Question};
@@ -53,6 +60,7 @@ pub(crate) async fn explain(
         timeout_at(halftime, find_services(&mut cases)),
     );
     let (graph, ()) = (found("calls", graph), found("service", services));
+    // The number of alerts that get evidence: all of them, or none if evidence is turned off.
     let wanted = if evaluation.evidence_rows > 0 { cases.len() } else { 0 };
     let needs_diagnosis = cases.iter().any(|case| {
         case.single_service().is_some()
@@ -144,7 +152,8 @@ impl Case<'_> {
         }
     }
 
-    /// The failure of the service that the alert is about, if it says so.
+    /// The service failure that the alert reports; `None` unless the alert is about a single service that
+    /// fails or does not respond.
     fn failure(&self, diagnosis: &OngoingFindings, graph: &ServiceGraph) -> Option<ServiceFailure> {
         let (rule, service) = (self.rule, self.single_service()?);
         let (because_of, waits_for_cause) = match Statement::of(&rule.expression) {
@@ -189,7 +198,8 @@ impl Case<'_> {
         evidence::annotations(about_service.unwrap_or_default(), found("rows", rows))
     }
 
-    /// Returns the `sentence` of the diagnosis, or one that quotes nothing if data behind it contradicts the alert.
+    /// Returns the `sentence` of the diagnosis, unless some of the data behind it contradicts the labels of
+    /// the alert. In that case, returns a replacement that quotes no data.
     async fn narrowed_sentence(
         &self,
         sentence: String,
@@ -222,7 +232,8 @@ impl Case<'_> {
         TimeRange::new(active_ns.min(data_ns).saturating_sub(question.window_ns), data_ns.saturating_add(1))
     }
 
-    /// The annotations of an alert for whose search no time is left. They have the link to its evidence.
+    /// The annotations of an alert whose evidence cannot be searched for in the remaining time. They still
+    /// link to the evidence.
     fn note_of_omission(&self) -> Vec<(String, String)> {
         let url = &self.evaluation.external_url;
         let rows = match (&self.alert.error, &self.question, &self.service) {

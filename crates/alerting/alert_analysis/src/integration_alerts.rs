@@ -41,7 +41,8 @@ pub fn rule(alert: &Alert, threshold: Option<f64>, names: &StoredNames) -> Rule 
     }
 }
 
-/// All alerts of `integration` with their defaults, checked as a group of a client is.
+/// Returns a rule group with all alerts of `integration` at their default thresholds. It is validated like a
+/// group that a client posts.
 ///
 /// # Errors
 /// [`base::ErrorKind::Invalid`], as for a template that cannot be parsed.
@@ -72,6 +73,7 @@ pub fn group_key(tenant: &Tenant, integration: &Integration, policy: &Policy) ->
 /// The state of an alert among the rules of a tenant.
 #[derive(Debug, PartialEq)]
 pub enum AlertState<'a> {
+    /// The integration offers the alert, but it is not enabled.
     Offered,
     /// A client has enabled it, as this rule.
     Enabled(&'a Rule),
@@ -90,7 +92,8 @@ pub struct ExistingRules<'a> {
 }
 
 impl<'a> ExistingRules<'a> {
-    /// Reads the expressions of `groups`, which takes long for many rules. A team's group does not count for those who see more.
+    /// Analyses the expressions of `groups`, which takes long for many rules. A group counts only if it reads
+    /// its own tenant, and is either unrestricted or has the same selectors as `policy`.
     pub fn new(groups: &'a [Arc<Group>], policy: &'a Policy) -> Self {
         let watches_all = |group: &&Arc<Group>| {
             let owner = group.definition.policy();
@@ -120,12 +123,15 @@ impl<'a> ExistingRules<'a> {
         existing
     }
 
+    /// Whether and how `alert` of `integration` is enabled. A rule that a client has stored takes precedence
+    /// over the setting.
     pub fn state(&self, integration: &Integration, alert: &Alert) -> AlertState<'a> {
         let is_own = |(key, rule): &&(&GroupKey, &Rule)| {
             rule.alert == alert.name && **key == group_key(&key.tenant, integration, self.policy)
         };
         if let Some(&(_, rule)) = self.of_integrations.iter().find(is_own) {
-            // The user has edited the expression, so a new threshold must not overwrite it.
+            // A different expression means that the user has edited it, so a new threshold must not overwrite
+            // it.
             return if alert.has_expression(&rule.expr) {
                 AlertState::Enabled(rule)
             } else {

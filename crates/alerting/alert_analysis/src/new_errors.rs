@@ -1,4 +1,8 @@
-//! The results of rules about new errors.
+//! Evaluates the rules that alert on new errors.
+//!
+//! `search` finds the errors that are new or have returned, and gives each the labels of a sample. After a
+//! restart, `Takeover` keeps the ids that the firing alerts already have. Once the labels of the alerts are
+//! known, `narrow` removes from their texts the data that contradicts these labels.
 
 mod narrowing;
 mod takeover;
@@ -24,7 +28,7 @@ const SERVICE: &str = "service";
 /// Time that a rule for new errors waits until its decisions about former groups are stored.
 const SETTLE_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// State of such a rule.
+/// The state that one rule for new errors keeps between evaluations.
 #[derive(Default)]
 pub(crate) struct NewErrors {
     pub marks: Option<MarkStore>,
@@ -53,7 +57,8 @@ fn describe(news: &News, labels: Labels, external_url: &str) -> NewError {
     NewError { labels, title: title.clone(), summary, evidence, url }
 }
 
-/// The labels of the sample for `news`, with the `id` and those parts of the place for which `has_part` holds.
+/// The labels of the sample for `news`. `id` is its error id. A label of the service's location, such as the
+/// namespace, is included only if `has_part` accepts its name.
 fn labels_of(news: &News, id: &str, has_part: &dyn Fn(&str) -> bool) -> Labels {
     let own = [
         (METRIC_NAME, NEW_ERRORS),

@@ -12,7 +12,8 @@ use rules::engines::{Engines, Scope};
 use std::sync::Arc;
 use std::time::Duration;
 
-/// Time that evidence waits for marks. It is needed most while something is down, which may be the bucket.
+/// Timeout for reading the marks of errors and findings. It is short, because evidence matters most during an
+/// outage, which may include the bucket.
 const MARKS_TIMEOUT: Duration = Duration::from_millis(500);
 
 impl Analyzer {
@@ -53,7 +54,8 @@ impl Analyzer {
             error_groups::Request { service: service.to_owned(), ..error_groups::Request::new(range) };
         let marks = self.marks_in_time(engines, scope, Subject::Error).await;
         let mut reader = error_reader(engines, scope);
-        // The reader would search a week for the first occurrences, for which an alert has neither use nor time.
+        // Limit the lookback to `range`. Otherwise the reader would search a week for first occurrences,
+        // which an alert does not need and has no time for.
         let age = Period((engines.clock().now_ns() - range.start_ns).max(0) + SECOND_NS);
         if reader.limits.max_query_lookback.is_zero() || reader.limits.max_query_lookback.ns() > age.ns() {
             reader.limits = Arc::new(Limits { max_query_lookback: age, ..Limits::clone(&reader.limits) });

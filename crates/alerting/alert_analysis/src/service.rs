@@ -1,5 +1,9 @@
-//! Facts about a service that fails: how much, what the diagnosis and its errors say, its worst trace, and whether it runs a new
-//! version. Alerts carry them.
+//! Collects the facts that an alert reports about its failing service: the share of failed requests, the
+//! diagnosis, the most frequent error, the worst trace, and a recent deployment.
+//!
+//! `Findings::find` first narrows the data to what agrees with the labels of the alert, and then runs its
+//! searches concurrently until a deadline. `with_causes` adds the results of the diagnosis and the service
+//! graph. `text` and `url` format the findings for the annotations.
 
 pub(crate) mod cause;
 pub mod deployments;
@@ -28,10 +32,12 @@ use template::strings::url_encode;
 use tokio::time::{Instant, timeout_at};
 use versions::VersionChange;
 
-/// Longest time since the beginning of a failure that is looked at, and time before it for comparison.
+/// Maximum length of the part of a failure that is examined. It is also the length of the baseline before the
+/// failure.
 pub(crate) const WINDOW_NS: i64 = 15 * MINUTE_NS;
 
-/// Time before the expression of an alert began to hold in which the failure began: it covers a window.
+/// A failure is assumed to begin this long before the alert's expression first holds, because the expression
+/// aggregates over a window.
 const LEAD_NS: i64 = 2 * MINUTE_NS;
 
 /// Factor by which an error must have become more frequent to be taken for a part of a failure.
@@ -246,13 +252,14 @@ pub(crate) fn found<T: Default>(part: &str, search: Result<Result<T>, tokio::tim
         .unwrap_or_default()
 }
 
-/// `38 %`, with a digit behind the point below 10 %.
+/// Formats `share` as a percentage, with one decimal below 10 %: 0.38 gives `38 %`, and 0.042 gives `4.2 %`.
 fn percent(share: f64) -> String {
     let percent = 100.0 * share;
     if percent < 9.95 { format!("{percent:.1} %") } else { format!("{percent:.0} %") }
 }
 
-/// It names none of the places, because the receiver may have no access to them.
+/// Explains that the alert matches no service or several. The text does not name their namespaces, clusters
+/// or environments, because the receiver may have no access to them.
 fn why_nothing_is_described(service: &Service) -> String {
     if !service.has_rows() {
         return format!(
@@ -292,7 +299,8 @@ async fn grown_exception(
     groups.retain(|group| {
         let before = earlier.iter().find(|one| one.aliases.contains(&group.id)).map_or(0, |one| one.count);
         let expected = before as f64 * length_ratio;
-        // The root is the standard deviation of a count, by which a rare exception varies by chance.
+        // The square root is the standard deviation of a count. Adding it keeps the random variation of a
+        // rare exception from counting as growth.
         group.count as f64 > GROWTH_MIN * (expected + expected.sqrt())
     });
     let most_frequent = groups.into_iter().max_by_key(|group| group.count);

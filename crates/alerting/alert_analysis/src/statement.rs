@@ -1,4 +1,5 @@
-//! Tells alerts about failed requests from other alerts, which neither wait for a cause nor are one.
+//! Classifies an alert by keywords in its expression: a service fails, a service does not respond, or
+//! neither. Alerts of the last kind neither wait for a cause nor count as one.
 
 use query::promql::parse::ast::METRIC_NAME;
 use rules::expression::{Expression, Syntax};
@@ -26,13 +27,14 @@ pub enum Statement {
 }
 
 impl Statement {
-    /// Finds it for the alerts of `expression`. A wrong `Other` only means that more people are notified.
+    /// Classifies the alerts of `expression`. A wrong `Other` only means that more people are notified.
     pub fn of(expression: &Expression) -> Self {
-        // Its name has the word "error", but it does not say that requests fail.
+        // The name of the metric for new errors contains "error", but its alerts do not mean that requests
+        // fail.
         if expression.new_error_matchers().is_some() {
             return Self::Other;
         }
-        // A threshold such as 1500 is no status code.
+        // Remove a trailing threshold, so that 1500 is not mistaken for the status code 500.
         let text = expression
             .text
             .trim_end()

@@ -216,6 +216,7 @@ fn without_empty(labels: &Labels) -> Labels {
     Labels::from_pairs(labels.iter().filter(|(_, value)| !value.is_empty()))
 }
 
+/// Whether the start or the end of `new` lies strictly inside the time range of `old`.
 fn overlaps(new: &Alert, old: &Alert) -> bool {
     (new.ends_ns > old.starts_ns && new.ends_ns < old.ends_ns)
         || (new.starts_ns > old.starts_ns && new.starts_ns < old.ends_ns)

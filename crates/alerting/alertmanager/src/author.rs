@@ -10,7 +10,8 @@ pub enum Author {
     /// A tenant's configuration in the bucket. It always loads: values that refer to this host are left out, and an integration that
     /// cannot work without them fails alone.
     StoredTenant,
-    /// A preview for a tenant's token that may not see secrets. Placeholders stand for them, so keys are not checked.
+    /// A preview for a tenant's token that may not see secrets. The secrets are replaced by placeholders, so
+    /// their values are not validated.
     Reader,
 }
 

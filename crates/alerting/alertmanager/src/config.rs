@@ -1,4 +1,9 @@
 //! Configuration in Alertmanager's YAML format.
+//!
+//! `Config::parse_as` works in three steps. `ReadFile::new` parses the YAML, collects the secrets, builds the
+//! masked text, and rejects or removes the references to local files that the author may not use. Each
+//! receiver then gets its defaults from `global`. Finally, schedules, time intervals and routes are parsed,
+//! and the names that they refer to are checked.
 
 mod editable;
 pub(crate) mod fragment;
@@ -35,7 +40,7 @@ pub struct ConfigFile {
     pub global: GlobalConfig,
     /// Root of the routing tree.
     pub route: Option<RouteConfig>,
-    /// Alerts that silence others.
+    /// Rules by which one alert inhibits others.
     pub inhibit_rules: Vec<InhibitRuleConfig>,
     /// Targets of notifications.
     pub receivers: Vec<ReceiverConfig>,
@@ -64,7 +69,7 @@ pub struct NamedIntervals {
     time_intervals: Vec<TimeIntervalConfig>,
 }
 
-/// Rule by which an alert silences others.
+/// An inhibition rule as it is written: while a source alert fires, the target alerts are not notified.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct InhibitRuleConfig {
@@ -78,12 +83,12 @@ pub struct InhibitRuleConfig {
     equal: Vec<String>,
 }
 
-/// Parsed rule by which an alert silences others.
+/// A parsed inhibition rule.
 #[derive(Clone, Debug)]
 pub struct InhibitRule {
-    /// Conditions on the alert that silences.
+    /// Matchers for the alert that inhibits.
     pub source: Matchers,
-    /// Conditions on the alerts that are silenced.
+    /// Matchers for the alerts that are inhibited.
     pub target: Matchers,
     /// Labels whose values must be equal in both.
     pub equal: Vec<String>,
@@ -231,7 +236,8 @@ impl InhibitRuleConfig {
     }
 }
 
-/// Schedules of `receivers`. Their people must be receivers that notify somebody themselves.
+/// Parses the schedules of `receivers`. Each person in a schedule must be a receiver that has no schedule of
+/// its own.
 fn schedules(receivers: &BTreeMap<String, ReceiverConfig>) -> Result<BTreeMap<String, Schedule>> {
     let mut schedules = BTreeMap::new();
     for (name, config) in receivers.iter().filter_map(|(name, one)| Some((name, one.schedule.as_ref()?))) {

@@ -2,5 +2,6 @@
 
 use std::collections::BTreeMap;
 
-/// Texts that an integration wants to see again at the next notification of the same group.
+/// Key-value pairs that an integration stores with a notification, and gets back at the next notification of
+/// the same group.
 pub type Memory = BTreeMap<String, String>;

@@ -152,7 +152,7 @@ impl Templates {
         let (clock, mut regexes, mut out) =
             (Clock::manual(message.now_ns), Regexes::default(), String::new());
         let context = Context {
-            // Notifications have no log line, so its place tells functions the markup.
+            // A notification has no log line, so this field is reused to tell template functions the markup.
             line: markup.name(),
             ts_ns: message.now_ns,
             clock: &clock,

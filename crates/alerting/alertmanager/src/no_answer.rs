@@ -15,7 +15,8 @@ impl fmt::Display for NoAnswer {
 
 impl std::error::Error for NoAnswer {}
 
-/// Marks the error of a connection for [`may_have_arrived`]. Other errors, such as the firewall's, stay as they are.
+/// Wraps a connection error, so that `may_have_arrived` recognises it. Other errors, such as those of the
+/// firewall, are returned unchanged.
 pub fn unanswered(error: Error) -> Error {
     match error.kind() {
         ErrorKind::Unavailable => Error::unavailable("no answer").with_source(NoAnswer(error)),

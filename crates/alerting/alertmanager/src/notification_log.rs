@@ -1,5 +1,10 @@
-//! Log of notifications: decides whether a group must be notified. Entries are lines in the tenant's logs, so that they
-//! survive restarts and can be queried.
+//! The notification log, which decides whether a group must be notified. Entries are lines in the tenant's
+//! logs, so that they survive restarts and can be queried.
+//!
+//! An entry is a `Notification` as JSON, and `LogLine::new` assigns it to the stream of sent, failed or held
+//! notifications. Some entries have no message, and store escalation timers or the state of alerts instead.
+//! When an Alertmanager starts, `read` replays the last five days of the sent stream into a
+//! `NotificationLog`. `newest` reads the most recent entries of all three streams.
 
 mod alerts;
 mod newest;
@@ -39,7 +44,8 @@ const STREAMS: [OwnStream; 3] =
 /// [`Notification::status`] of alerts that wait for their cause.
 pub const HELD: &str = "held";
 
-/// [`Notification::status`] of an entry without a message: a recipient who gets no repeats has yet to learn of the end of these alerts.
+/// [`Notification::status`] of an entry without a message. It records that a recipient who gets no repeated
+/// notifications must still be notified when these alerts end.
 pub const STILL_OPEN: &str = "open";
 
 /// [`Notification::status`] of an entry without a message, which has the [`Timers`] of a group.
@@ -48,13 +54,15 @@ const TIMERS: &str = "timers";
 /// [`Notification::status`] of an attempt that got no answer.
 pub const UNANSWERED: &str = "unanswered";
 
-/// Time that each holder has for a notification before the next one sends it, as in a cluster of Alertmanagers.
+/// Time that each node with a copy of the alerts has to send a notification before the next node sends it, as
+/// in a cluster of Alertmanagers.
 pub const TURN_NS: i64 = 15 * SECOND_NS;
 
 /// Memory for reading the log.
 const READ_BYTES_MAX: u64 = 256 << 20;
 
-/// Time without a further part after which the reading of the log fails. A store gives up on a bucket or a node earlier.
+/// Reading the log fails if the store returns nothing for this long. The store's own timeouts for a bucket or
+/// a node are shorter.
 const READ_SILENCE_MAX: Duration = Duration::from_secs(6);
 
 /// Size of the lines that are parsed at a time.
@@ -350,8 +358,11 @@ pub async fn read(
     Ok((log, reasons))
 }
 
-/// Reads the newest notifications of `tenant` in `range`, also those that were not sent, and returns at most `limit` of the
-/// values that `keep` makes of them. The newest comes first. `keep` also tells the memory of a value, which is taken from `memory`.
+/// Reads the notifications of `tenant` in `range`, including failed and held ones, and returns at most
+/// `limit` values, newest first.
+///
+/// `keep` turns a notification into a value and its size in bytes, or returns `None` to skip it. The sizes
+/// are charged to `memory`.
 ///
 /// # Errors
 /// Errors of the store and of `memory`.
@@ -365,6 +376,7 @@ pub async fn newest<T: Send>(
     let any = Matcher::new(OwnStream::LABEL, MatchOp::Regex, &STREAMS.map(OwnStream::job).join("|"))?;
     let selection = selection(tenant, range, any, Direction::Backward);
     let mut runs = select.select(Selection { limit_hint: Some(limit), ..selection });
+    // `newest` is sorted newest first, and `serial` keeps entries with the same time apart.
     let (mut newest, mut serial, mut failure) = (BTreeMap::new(), 0_u64, None);
     while let Some(run) = runs.next().await {
         let run = run?;
@@ -432,8 +444,9 @@ fn selection(tenant: &Tenant, range: TimeRange, matcher: Matcher, direction: Dir
     }
 }
 
-/// Calls `visit` with the notifications in `run` and their times. They are parsed a few at a time, away from the threads that
-/// answer requests. Earlier releases let clients push other lines to the streams.
+/// Calls `visit` with the notifications in `run` and their times. They are parsed in batches on a blocking
+/// thread. Lines that cannot be parsed are skipped, because earlier releases let clients push other lines to
+/// these streams.
 async fn parse(run: &Run, visit: &mut (dyn FnMut(i64, Notification) + Send)) {
     let mut rows = run.rows.rows().peekable();
     while rows.peek().is_some() {

@@ -1,4 +1,10 @@
-//! On-call schedules: people take turns, and a receiver with a schedule passes its notifications on to the one whose shift it is.
+//! On-call schedules: people take turns, and a receiver with a schedule passes its notifications on to the
+//! person on call.
+//!
+//! Turn number `n` begins `n` shift lengths after `starts` in local time, and belongs to `people[n mod
+//! people.len()]`. `Schedule::shifts` goes through the overrides from last to first, and then through the
+//! regular turns. Each gets only the time that is still free, which `Periods` tracks. For example, an
+//! override from 12:00 to 14:00 splits a turn from 09:00 to 17:00 into two shifts.
 
 pub mod calendar;
 pub(crate) mod title;
@@ -35,7 +41,7 @@ pub struct ScheduleConfig {
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct EscalationStep {
-    /// Time from the first notification in which nobody has acknowledged.
+    /// Time after the first notification at which this step runs, unless somebody has acknowledged.
     pub after: Period,
     /// Name of the receiver that is notified then.
     pub receiver: String,
@@ -125,8 +131,9 @@ impl Schedule {
         Ok(Self { people: config.people.clone(), shared_people, starts, shift_minutes, zone })
     }
 
-    /// Shifts that overlap the time from `start_ns` to `end_ns`, with overrides applied. Of several `overrides` for one time the last
-    /// counts, with all of its level.
+    /// The shifts that overlap the time from `start_ns` to `end_ns`, with overrides applied. Where
+    /// `overrides` overlap, the last one wins. Consecutive overrides with the same `level` do not displace
+    /// each other: their people are on call together.
     pub fn shifts<'a>(
         &self,
         overrides: impl IntoIterator<Item = &'a Override>,
@@ -183,7 +190,8 @@ impl Schedule {
             .unwrap_or_default()
             .to_zoned_datetime(self.zone.clone());
         let minutes = now.datetime().duration_since(self.starts).as_mins();
-        // An hour can come twice when clocks change.
+        // Go back by the turns in one hour and one more, because an hour can occur twice when the clocks
+        // change.
         minutes.div_euclid(self.shift_minutes) - 60 / self.shift_minutes - 1
     }
 
@@ -204,7 +212,7 @@ impl Schedule {
     }
 }
 
-/// Ends of periods that do not overlap, by their beginnings.
+/// A set of periods that do not overlap, as a map from the start of each period to its end.
 #[derive(Default)]
 struct Periods(BTreeMap<i64, i64>);
 
@@ -229,6 +237,8 @@ impl Periods {
     /// Adds the parts of `shift` outside of all periods to `parts`.
     fn add_free_parts(&self, shift: &Shift, parts: &mut Vec<Shift>) {
         let mut starts_ns = shift.starts_ns;
+        // Each period ends a free part at its start (`ends_ns`), and the next free part begins at its end
+        // (`next_ns`). The extra period at the end of the shift closes the last part.
         for (ends_ns, next_ns) in
             self.overlapping(starts_ns, shift.ends_ns).chain([(shift.ends_ns, i64::MAX)])
         {

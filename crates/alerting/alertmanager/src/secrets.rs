@@ -1,5 +1,5 @@
-//! Removes the secrets of a configuration from answers and errors. Services repeat URLs and keys in them, and everybody who may read
-//! sees them in the history of notifications.
+//! Removes the secrets of a configuration from the responses and errors of receivers. Services repeat URLs
+//! and keys there, and every reader sees these texts in the notification history.
 
 use config::{LocalPath, Secret};
 use std::collections::BTreeSet;
@@ -10,10 +10,11 @@ pub const PLACEHOLDER: &str = "<secret ";
 /// Text instead of a secret.
 pub const MASK: &str = "<secret>";
 
-/// Shorter values are parts of ordinary words too often.
+/// Minimum length of a secret that is masked. Shorter values occur in ordinary words too often.
 const SECRET_BYTES_MIN: usize = 6;
 
-/// Length from which a part of a URL counts as a key: with a digit, and without.
+/// Minimum lengths at which a path segment or query value of a URL counts as a key: if it contains a digit,
+/// and if it does not.
 const KEY_BYTES_MIN: usize = 8;
 const WORD_KEY_BYTES_MIN: usize = 17;
 
@@ -56,7 +57,8 @@ impl Secrets {
     }
 }
 
-/// A secret, and if it is a URL the parts of it that a server may repeat.
+/// The texts to mask for `secret`: the secret itself and, for a URL, the parts that a server may repeat.
+/// These are the path with the query, the password, and each segment that looks like a key.
 fn pieces(secret: &str) -> Vec<&str> {
     let mut pieces = vec![secret.trim()];
     if let Some((_, rest)) = secret.split_once("://") {
@@ -77,7 +79,8 @@ fn pieces(secret: &str) -> Vec<&str> {
     pieces
 }
 
-/// `text` without the values of the header `Authorization`, which are encoded or come from a token server.
+/// Masks the credentials after `Basic` and `Bearer` in `text`. They are encoded or come from a token server,
+/// so they do not match a configured secret.
 fn without_credentials(text: &str) -> String {
     let is_token = |c: char| c.is_ascii_alphanumeric() || "+/=._~-".contains(c);
     let mut text = text.to_owned();

@@ -34,7 +34,7 @@ pub struct AlertmanagerService {
 struct State {
     fallback: Arc<Setup>,
     is_fallback_outdated: bool,
-    /// Its kind is [`tenant_state::StateKind::Alerts`].
+    /// The running Alertmanagers. This state has the kind [`tenant_state::StateKind::Alerts`].
     tenants: BTreeMap<Tenant, Running>,
     /// Number of tenants at which the next sweep happens.
     sweep_at: usize,
@@ -102,8 +102,9 @@ impl AlertmanagerService {
         self.get_or_start(tenant, false)
     }
 
-    /// Whether `tenant` is known to have a receiver. It starts no Alertmanager, because a running one keeps listing the bucket, so a
-    /// stored configuration counts only while the tenant has alerts or requests.
+    /// Whether `tenant` is known to have a receiver. The call does not start an Alertmanager, because a
+    /// running one keeps listing the bucket. A stored configuration therefore counts only while the tenant
+    /// has alerts or requests.
     pub fn has_integrations(&self, tenant: &Tenant) -> bool {
         let (running, fallback) = {
             let state = self.state.lock();
@@ -112,7 +113,8 @@ impl AlertmanagerService {
         running.map_or(fallback, |alertmanager| alertmanager.setup()).has_integrations()
     }
 
-    /// Starts the Alertmanager of a tenant that gets fragments. It keeps them as long as the result is held.
+    /// Starts the Alertmanager of a tenant that gets configuration fragments. The fragments are kept as long
+    /// as the caller holds the returned `Arc`.
     pub fn start_with_fragments(&self, tenant: &Tenant) -> Arc<Alertmanager> {
         self.get_or_start(tenant, true)
     }

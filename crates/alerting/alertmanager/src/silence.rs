@@ -122,8 +122,11 @@ impl Silence {
         serde_json::to_vec(&texts).map_or(0, |json| json.len() as u64)
     }
 
-    /// Returns the silence to store for this request. `known` is the existing silence with the same id. Changing more than the
-    /// end creates a new silence with `new_id`, and the caller must then expire `known`. A repeating silence is changed in place.
+    /// Returns the silence to store for this request. `known` is the existing silence with the same id.
+    ///
+    /// `known` is changed in place if both silences repeat. If neither repeats, it is changed in place if the
+    /// matchers are the same, and it is either active and keeps its start, or pending and does not start in
+    /// the past. Otherwise the result is a new silence with `new_id`, and the caller must expire `known`.
     ///
     /// # Errors
     /// [`base::ErrorKind::Missing`] for an unknown identity, [`base::ErrorKind::Invalid`] for invalid times.

@@ -43,11 +43,11 @@ pub struct MailServer {
     pub has_implicit_tls: Option<bool>,
     /// Certificates, for an encrypted connection.
     pub tls: TlsClientConfig,
-    /// `None` sends without them.
+    /// The login; `None` sends the mail without authentication.
     pub credentials: Option<Credentials>,
 }
 
-/// Proof of who sends a mail.
+/// Credentials for SMTP authentication.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Credentials {
     pub username: String,
@@ -67,7 +67,8 @@ const TIMEOUT: Duration = Duration::from_secs(60);
 
 const ANSWER_BYTES_MAX: u64 = 64 << 10;
 
-/// Sends `mail` over `server`, and returns how it accepts the mail.
+/// Sends `mail` through `server`. Returns the server's reply, followed by a note for each recipient that it
+/// rejected.
 ///
 /// # Errors
 /// [`base::ErrorKind::Unavailable`] if a later attempt may succeed; [`base::ErrorKind::Invalid`] if the server rejects the
@@ -79,6 +80,8 @@ pub async fn send(firewall: &Firewall, server: &MailServer, mail: &Mail) -> Resu
     })
 }
 
+/// Connects with implicit TLS, or else upgrades with STARTTLS if the server offers it, and delivers the mail.
+/// If TLS is optional and the upgrade fails, the mail is sent unencrypted over a new connection.
 async fn connect_and_send(firewall: &Firewall, server: &MailServer, mail: &Mail) -> Result<String> {
     let (host, port) = server.address.rsplit_once(':').unwrap_or((server.address.as_str(), "25"));
     if server.has_implicit_tls.unwrap_or(port == TLS_PORT) {
@@ -207,7 +210,8 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Session<S> {
             let status = line.get(..3).and_then(|status| status.parse::<u16>().ok()).unwrap_or(0);
             return match status {
                 status if status == expected => Ok(lines),
-                // The server accepts a recipient whom it does not know itself.
+                // With 251 and 252, the server accepts a recipient that is not local or that it cannot
+                // verify.
                 251 | 252 if expected == 250 => Ok(lines),
                 500.. => Err(Error::invalid(format!("the mail server rejects: {line}"))),
                 _ => Err(Error::unavailable(format!("the mail server answers: {line}"))),
@@ -232,7 +236,8 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Session<S> {
         words.any(|word| word.eq_ignore_ascii_case(extension))
     }
 
-    /// Proves who sends the mail, unless the server does not want to know.
+    /// Logs in with the first usable mechanism of CRAM-MD5, PLAIN and LOGIN. Does nothing if the server
+    /// offers no authentication.
     async fn authenticate(&mut self, credentials: &Credentials) -> Result<()> {
         let Credentials { username, password, secret, identity } = credentials;
         let (password, secret) = (password.reveal(), secret.reveal());
@@ -302,7 +307,7 @@ fn connection_lost(error: std::io::Error) -> Error {
     unanswered(Error::unavailable("the connection to the mail server was lost").with_source(error))
 }
 
-/// Digits of an HMAC with MD5, RFC 2104.
+/// The HMAC-MD5 (RFC 2104) of `message`, in hexadecimal digits.
 fn hmac_md5(key: &[u8], message: &[u8]) -> String {
     const BLOCK_BYTES: usize = 64;
     let mut block = [0; BLOCK_BYTES];

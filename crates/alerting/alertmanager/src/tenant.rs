@@ -1,4 +1,9 @@
-//! Alertmanager of one tenant: its alerts, silences and notifications.
+//! The Alertmanager of one tenant: its alerts, silences and notifications.
+//!
+//! This file has the shared state and the background task, and the submodules add methods to them. The task
+//! (`AlertmanagerState::run`) first loads the configuration and silences. It then waits until this node is a
+//! holder, one of the nodes that keep the tenant's alerts. After it has queried the other holders and read
+//! the notification log, it notifies the groups that are due for as long as it remains a holder.
 
 mod acknowledgements;
 mod admission;

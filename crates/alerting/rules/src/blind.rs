@@ -1,6 +1,11 @@
-//! A selector is blind if it matched steadily for a day and has stopped matching, although its service still
-//! sends data. Everything is read from the stores, so the result survives restarts and is the same for rules
-//! and dashboards. `docs/internals/design/alerts.md#blind-rules` has the reasons.
+//! Detects blind selectors. A selector is blind if it matched steadily for a day and has stopped matching,
+//! although its service still sends data. Everything is read from the stores, so the result survives restarts
+//! and is the same for rules and dashboards. `docs/internals/design/alerts.md#blind-rules` has the reasons.
+//!
+//! `QueryWatch::update` tries each selector of a query, and then broader forms of it while it stays silent.
+//! `SelectorWatch::update` finds the last match. Once the silence is long enough, `examine` compares it with
+//! the selector's usual pauses, and looks for a renamed label or metric and for a deployment. The `Verdict`
+//! is harmless, blind, or too short to tell yet.
 
 mod pauses;
 mod reader;
@@ -116,7 +121,9 @@ enum Verdict {
 /// The evidence that is required before a selector is reported as blind.
 #[derive(Clone, Copy, PartialEq)]
 enum Proof {
+    /// A long enough silence is sufficient.
     Silence,
+    /// A similar name must have replaced the one in the selector.
     SimilarName,
 }
 
@@ -153,7 +160,8 @@ impl QueryWatch {
                 (selector::all_of(language, query)?, check.now_ns + SILENCE_NS_MIN);
             self.selectors.resize_with(selectors.len(), Default::default);
             for (selector, watches) in selectors.iter().zip(&mut self.selectors) {
-                // A rule that waits for a rare error is blind as well if its label, its metric or its stream is gone.
+                // A rule that waits for a rare error seldom matches, but it is also blind if its label, its
+                // metric or its stream is gone. The broader forms detect that.
                 let forms = [
                     (Some(selector.clone()), Proof::Silence),
                     (selector.with_any_values(), Proof::SimilarName),
@@ -209,7 +217,8 @@ impl SelectorWatch {
     }
 }
 
-/// Finds the end of a day of steady matches without reading the whole week.
+/// Searches backwards for the last match without reading the whole week. It probes a window of 15 minutes
+/// every 23 hours, and after a hit searches the time up to the next probe.
 async fn search_last_match_ns(reader: Reader<'_>, selector: &Selector, now_ns: i64) -> Result<Option<i64>> {
     for at in 0..=REPORT_NS / SEARCH_STRIDE_NS + 1 {
         let end_ns = now_ns - at * SEARCH_STRIDE_NS;

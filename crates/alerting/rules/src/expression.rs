@@ -63,7 +63,10 @@ impl Expression {
         }
     }
 
-    /// Parses an expression.
+    /// Parses an expression and detects its language.
+    ///
+    /// Valid PromQL is taken as PromQL if all its selectors name a metric, or if `ambiguous` says so.
+    /// Otherwise the order of preference is a LogQL metric query, PromQL, and TraceQL metrics.
     ///
     /// # Errors
     /// [`base::ErrorKind::Invalid`] with the error of the most likely language.

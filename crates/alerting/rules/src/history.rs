@@ -1,4 +1,8 @@
-//! Alerts that a rule would have had over stored history.
+//! Computes the alerts that a rule would have had over stored history.
+//!
+//! For each evaluation time, the points of the query result are expanded into alert labels and fed to an
+//! `AlertTracker`, as in a live evaluation. A period opens when an alert becomes active, and closes when it
+//! is no longer active.
 
 use crate::alert::{AlertState, AlertTracker, alert_bytes};
 use crate::expand::{AlertTexts, Expander, External, QueryResults, ResultSample};
@@ -52,6 +56,7 @@ pub(crate) fn alert_periods_within(
     let (mut tracker, mut queries, external) =
         (AlertTracker::default(), QueryResults::default(), External::default());
     let (mut current, mut ended) = (BTreeMap::<Labels, AlertPeriod>::new(), Vec::new());
+    // The index of the next point of each series. The times ascend, so each series is scanned only once.
     let mut positions = vec![0; series.len()];
     for ts_ns in times_ns {
         let mut samples = Vec::new();

@@ -87,7 +87,8 @@ pub fn noise<'a>(
                 return Err(Error::new(ErrorKind::Limit, text));
             }
         }
-        // Runs come only roughly in order. An alert can end and begin again in one evaluation.
+        // Sort the changes, because runs arrive only roughly in order. At equal times an end sorts before a
+        // start, because an alert can end and begin again in one evaluation.
         Ok(base::task::run_blocking(move || {
             let _held = lease;
             changes.sort_unstable();

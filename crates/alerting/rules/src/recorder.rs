@@ -1,4 +1,8 @@
 //! Writes the results of rules to the store of metrics.
+//!
+//! `add` buffers samples, and `flush` writes them in a background job for which it waits only briefly. A
+//! write that takes too long keeps running, and the next `flush` collects its result first. The samples of a
+//! failed write return to the buffer, and are dropped if the tenant has no memory for them.
 
 use crate::expand::METRIC_NAME;
 use base::{Error, Result};
@@ -54,6 +58,7 @@ struct Samples {
 /// Write under way.
 struct Write {
     samples: Samples,
+    /// The job returns `Some` error if the write succeeded, but some series were rejected.
     job: JoinHandle<Result<Option<Error>>>,
     deadline: Instant,
 }
@@ -165,6 +170,7 @@ impl Recorder {
                     outcome = outcome.and(rejection.map_or(Ok(()), Err));
                 }
                 Err(error) => {
+                    // Put the failed samples back, in front of those that were added since.
                     for (labels, newer) in std::mem::replace(&mut self.waiting, write.samples).by_series {
                         self.waiting.add(labels, newer);
                     }
@@ -210,6 +216,7 @@ impl Recorder {
         error
     }
 
+    /// Charges the unwritten samples to the tenant's memory, and drops the waiting ones if they do not fit.
     fn keep_or_drop(&mut self) {
         let bytes = self.unwritten().map(|samples| samples.bytes as u64).sum();
         if let Some(Err(error)) = self.charge.as_mut().map(|charge| charge.resize(bytes)) {

@@ -34,7 +34,8 @@ impl Schedule {
     }
 
     /// Returns the latest evaluation time up to `now_ns`, even after the clock has jumped in either
-    /// direction. Returns `None` if the timer fired early, just before `next_ns`.
+    /// direction. Returns `None` if the timer fired early, so that `next_ns` is still the next evaluation
+    /// time.
     pub fn due_ns(&self, next_ns: i64, now_ns: i64) -> Option<i64> {
         Some(self.last_before_ns(now_ns)).filter(|last_ns| last_ns + self.interval_ns != next_ns)
     }

@@ -28,7 +28,7 @@ pub struct Shares {
     evaluations_per_tenant: usize,
     blind_checks: Arc<Semaphore>,
     decodings: Arc<Semaphore>,
-    /// Its kind is [`tenant_state::StateKind::RuleAlerts`].
+    /// The share of each tenant. This state has the kind [`tenant_state::StateKind::RuleAlerts`].
     tenants: Arc<Mutex<HashMap<Tenant, Arc<TenantShare>>>>,
     /// The delete requests that the ruler has learned of.
     pub(crate) erasures: Arc<KnownErasures>,
@@ -126,6 +126,7 @@ impl CountPart {
 
     /// Sets this contribution, and returns the new total.
     pub fn set(&mut self, own: usize) -> usize {
+        // Wrapping arithmetic lets one atomic addition also lower the total.
         let change = own.wrapping_sub(std::mem::replace(&mut self.own, own));
         self.total.fetch_add(change, Ordering::Relaxed).wrapping_add(change)
     }

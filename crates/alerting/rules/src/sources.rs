@@ -37,8 +37,9 @@ pub fn sources(expression: &Expression) -> Vec<Source> {
     sources
 }
 
-/// The series that fall silent when the sources of computed metrics stop, if `expression` reads such a metric. Listing all streams
-/// of the tenant would cost too much.
+/// If `expression` reads a computed metric, returns a source whose series go silent when the inputs of that
+/// metric stop. These series stand in for the inputs, because listing all streams of the tenant would cost
+/// too much.
 pub(crate) fn witnesses(expression: &Expression) -> Option<Source> {
     Computation::of(expression).first()?;
     let names = Matcher::new("__name__", MatchOp::Regex, "up|traces_spanmetrics_calls_total").ok()?;
@@ -49,6 +50,8 @@ fn all_spans() -> Source {
     Source { signal: Signal::Span, matchers: Vec::new(), range_ns: None }
 }
 
+/// Adds the sources of a PromQL expression. `outer_ns` is the total range of the subqueries that enclose
+/// `expr`, if there are any.
 fn add_samples(expr: &PromExpr, outer_ns: Option<i64>, sources: &mut Vec<Source>) {
     let with = |range: &Duration| {
         let range_ns = match range {

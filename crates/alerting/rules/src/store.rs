@@ -1,4 +1,9 @@
-//! Groups that clients manage over the APIs of Loki and Mimir, kept in the bucket.
+//! Rule groups that clients manage over the APIs of Loki and Mimir, kept in the bucket.
+//!
+//! Each tenant has one document for each API, with a record for each group, and an index of it in memory.
+//! `set_group` checks the limits and the owner, writes the record, and then passes the group to the `Ruler`.
+//! If another node has written first, it reads the document and tries again. `follow` applies the changes of
+//! other nodes in the same way.
 
 mod admission;
 mod catch_up;
@@ -36,7 +41,7 @@ pub struct RuleStore {
     allows_source_tenants: bool,
     /// Whether all documents were read once.
     is_read: watch::Sender<bool>,
-    /// Its kind is [`tenant_state::StateKind::RuleGroups`].
+    /// The groups of each tenant and API. This state has the kind [`tenant_state::StateKind::RuleGroups`].
     tenants: Mutex<BTreeMap<(Tenant, Origin), Arc<TenantRules>>>,
 }
 
@@ -210,6 +215,7 @@ impl RuleStore {
         let owner = |name: &str| {
             ownership::owner_after_save(rules.index.lock().get(namespace, name).as_deref(), caller)
         };
+        // A retry reuses the group that an earlier attempt has parsed, if its owner would still be the same.
         let earlier = parsed.lock().take();
         if let Some(stored) = earlier
             && owner(&stored.group.key.name)? == stored.group.definition.owner

@@ -1,5 +1,10 @@
-//! The dashboards, folders and saved views of tenants. They are JSON documents that change as a whole (`tenant_state::Documents`). Provisioned
-//! dashboards, from `trefoil.dashboards_directory` or from ConfigMaps, cannot be changed.
+//! The dashboards, folders and saved views of tenants. They are JSON documents that change as a whole
+//! (`tenant_state::Documents`).
+//!
+//! A dashboard is looked up in this order: the files of `trefoil.dashboards_directory`, the dashboards
+//! provided from ConfigMaps, the stored documents, and the automatic dashboards. Only stored documents can be
+//! changed. A document's name is usually derived from its uid (`name_of`). Where it is not, the uid is an
+//! alias, which the tenant's in-memory `Index` resolves.
 
 mod access;
 mod automatic;

@@ -1,5 +1,9 @@
-//! Finds the times at which services switched to another version. Spans, logs and metrics show this through their version labels, whose
-//! time ranges are in the indexes. Other services report deployments through the API, which stores each report as a log line.
+//! Finds the times at which services switched to another version.
+//!
+//! There are two sources. Spans, logs and metrics show a switch through their version labels, whose time
+//! ranges are in the indexes (`observed`). Clients also report deployments through the API, which stores each
+//! report as a log line (`reported`). `merged` joins an observed change with a report of the same version at
+//! about the same time, and `without_retries` drops duplicate reports.
 
 use crate::Notes;
 use crate::Querier;
@@ -85,6 +89,7 @@ async fn read_list(
     range: TimeRange,
     service: &str,
 ) -> Result<DeploymentList> {
+    // The display name of a service also has its location. Streams are searched for both forms of the name.
     let plain_name = split_display_name(service).map(|(name, _)| name);
     let names = Vec::from_iter([service].into_iter().chain(plain_name).filter(|name| !name.is_empty()));
     // One more report than the limit is read, to detect whether there are more.

@@ -157,10 +157,12 @@ pub fn level(line: &[u8]) -> Option<&'static str> {
     rule.prefixes.iter().find(|(prefix, _)| value.starts_with(prefix)).map(|(_, level)| *level)
 }
 
-/// Returns the fields that the format of `line` gives it, except those whose names its stream or its metadata have.
+/// Returns the fields that the format of `line` extracts, except those that the stream labels or the metadata
+/// already have.
 ///
-/// It also removes from `line` what [`logql::detect`] would attribute to `logfmt`: the same fields if the query has parsed them,
-/// and the text of an access log, whose pairs are parameters of URLs.
+/// It also edits `line`, so that [`logql::detect`] does not report false `logfmt` fields afterwards. The same
+/// fields are removed from the parsed labels, and the text of an access log is cleared, because its
+/// `key=value` pairs are URL parameters.
 pub fn take_fields(stream: &Labels, line: &mut ResultLine) -> Vec<FormatField> {
     let Some((format, mut fields)) = recognise(&line.text) else { return Vec::new() };
     let is_taken = |name: &str| stream.get(name).or(line.metadata.get(name)).is_some();

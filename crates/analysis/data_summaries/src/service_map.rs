@@ -1,5 +1,9 @@
-//! The service map: requests between services in a range, computed from span metrics. Grafana computes its service graph from the same
-//! metrics.
+//! The service map: requests between services in a range, computed from span metrics. Grafana computes its
+//! service graph from the same metrics.
+//!
+//! `map_of` queries the rates of requests and failures, gives each database the name of its logs where
+//! possible, and sums the series for each connection. `add_durations` then reads the server-side histograms,
+//! and the client-side ones for the connections that have none.
 
 use crate::Notes;
 use crate::Querier;
@@ -215,6 +219,7 @@ impl<'a> Graph<'a> {
         connection
     }
 
+    /// Restricts the selectors to the servers of `calls`, unless there are more than `NAMED_SERVERS_MAX`.
     fn narrowed_to<'c>(mut self, calls: impl Iterator<Item = &'c Calls>) -> Result<Self> {
         let servers = BTreeSet::from_iter(calls.flat_map(|one| &one.stored_servers).map(String::as_str));
         if servers.len() <= NAMED_SERVERS_MAX {

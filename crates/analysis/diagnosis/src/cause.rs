@@ -5,11 +5,20 @@ use crate::symptom::{Attribution, Standing, Symptom};
 use crate::system::{System, WHOLE};
 use crate::wording::names;
 
-/// Returns the cause statement for the finding led by `lead`, and whether its basis rules out other explanations.
+/// Returns the cause statement for the finding led by `lead`, and whether its basis rules out other
+/// explanations.
+///
+/// The first basis that applies is used, in this order: a guess from simultaneous problems, the call graph,
+/// errors that name the cause, a measurement, an error that several services share, and the service's own
+/// errors.
 pub fn of(system: &System<'_>, lead: &Symptom, has_own_error: bool, affected: &[String]) -> (Cause, bool) {
     let Attribution { standing, is_named, is_shared, ref simultaneous, guess } = lead.attribution;
     let (node, name) = (&system.nodes[lead.cause], system.name(lead.cause));
+    // Silence or less traffic at a node without known callers cannot be traced, because the node may just not
+    // be needed.
     let is_unneeded = matches!(lead.kind, Kind::Silence | Kind::TrafficDrop) && node.incoming.is_empty();
+    // The call graph ends at this node if its outgoing calls are known, or if it is called but not
+    // instrumented.
     let is_end_of_calls = node.has_known_calls() || !node.incoming.is_empty() && !node.is_instrumented();
     let (basis, text) = if let Some(other) = guess.map(|id| system.name(id)) {
         (

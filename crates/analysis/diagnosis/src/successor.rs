@@ -1,4 +1,9 @@
 //! Recognises a service that continues under another name.
+//!
+//! A service that has gone silent has a successor if another service meets four conditions. It is new, it is
+//! not known to run elsewhere, its rate of log lines and requests is within `RATE_FACTOR_MAX` of the old
+//! rate, and it is similar. It is similar if it has more than half of the old operations and messages, or if
+//! one name contains the other.
 
 use crate::baseline::{Baseline, gist, mean};
 use crate::symptom::Symptom;
@@ -24,6 +29,7 @@ pub fn of<'s>(system: &'s System<'_>, baseline: &Baseline<'_>, silence: &Symptom
     if silence.node == WHOLE || total(&own, &second_half) > 0.0 {
         return None;
     }
+    // If the silence was detected against an earlier day, that day supplies the usual rate and work.
     let day = baseline
         .0
         .iter()

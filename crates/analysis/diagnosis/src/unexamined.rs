@@ -16,6 +16,7 @@ pub fn list(observations: &Observations) -> Vec<DataGap> {
     let logs = observations.logs.iter().filter(|volume| has_data(&volume.lines));
     let logging: BTreeSet<&str> = logs.map(|volume| &*volume.service).collect();
     let mut all = Vec::new();
+    // Each entry has a kind of data, the services that should have it, and the services that do.
     for (kind, services, with_data) in [
         (MissingData::Requests, &logging, &counted),
         (MissingData::Logs, &counted, &logging),

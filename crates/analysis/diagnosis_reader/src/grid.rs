@@ -11,7 +11,11 @@ const BASELINE_NS_MIN: i64 = 30 * MINUTE_NS;
 /// Maximum length of the range, even if the limits allow more. It keeps time arithmetic from overflowing.
 const RANGE_NS_MAX: i64 = 3650 * DAY_NS;
 
-/// The grid for `range` and its baseline. It ends with the range, or now, and begins less than a step before `oldest_ns`.
+/// The grid for `range` and its baseline, which is as long as the range but at least 30 minutes. The grid
+/// ends with the range, or now, and never begins a whole step before `oldest_ns`.
+///
+/// The step is the shortest that needs at most `STEPS_MAX` steps. For example, a range of one hour gives 240
+/// steps of 30 s.
 pub fn of_range(range: TimeRange, oldest_ns: i64, now_ns: i64) -> Grid {
     let end_ns = range.end_ns.min(now_ns).max(0);
     let range_ns = end_ns.saturating_sub(range.start_ns).clamp(0, RANGE_NS_MAX);

@@ -43,12 +43,13 @@ pub fn node(labels: LabelsRef<'_>) -> Option<&str> {
     })
 }
 
-/// All names that a stream has for its process.
+/// All names that a stream has for its process, except `host_name`.
 pub fn instances(labels: LabelsRef<'_>) -> impl Iterator<Item = &str> {
     INSTANCE[..5].iter().filter_map(move |name| first_value(labels, &[name]))
 }
 
-/// Name of the Deployment, StatefulSet, DaemonSet or CronJob of a pod.
+/// Name of the Deployment, StatefulSet, DaemonSet or CronJob of a pod. For example, `api-7d9f8b6c5d-x2k4p`
+/// gives `api`, and `db-0` gives `db`.
 pub fn workload(pod: &str) -> &str {
     let is_random = |part: &str| part.chars().all(|character| RANDOM_CHARACTERS.contains(character));
     let Some((owner, last)) = pod.rsplit_once('-') else { return pod };

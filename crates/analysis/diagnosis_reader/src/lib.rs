@@ -1,5 +1,10 @@
-//! Reads the observations for a diagnosis from the stores, within the limits of a query. `docs/internals/design/diagnosis.md` says what is
-//! read, and within which bounds.
+//! Reads the observations for a diagnosis from the stores, within the limits of a query.
+//! `docs/internals/design/diagnosis.md` says what is read, and within which bounds.
+//!
+//! `Reader::diagnose` first lists the services and their streams (`Inventory`). `observe` then reads spans,
+//! logs, metrics and deployments concurrently, followed by the same time of day one day and one week earlier.
+//! The crate `diagnosis` turns the result into a report. A range with too much data is diagnosed in two parts
+//! by `overview`.
 
 mod context;
 mod deployments;

@@ -106,6 +106,7 @@ impl Logs {
                 None => message.level = Level::Warning,
             }
         }
+        // A message is late if it does not occur in the first quarter of the grid, so it may be new.
         let is_late = |counts: &[f64]| crate::grid::total(&counts[..counts.len() / 4]) <= 0.0;
         let unusual = observations
             .messages

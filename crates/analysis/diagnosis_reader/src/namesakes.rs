@@ -1,5 +1,9 @@
 //! Distinguishes services that share a name, by their place: cluster, environment or namespace.
 //! `docs/internals/design/diagnosis.md` has the rules.
+//!
+//! `Sightings` collects the places in which one name occurs. `Namesakes` derives the distinct services from
+//! them, each with a display name such as `api (staging)` and a `PlaceFilter` that selects only its streams.
+//! `Services` holds the namesakes of all names.
 
 mod filter;
 

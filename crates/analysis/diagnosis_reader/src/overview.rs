@@ -90,10 +90,13 @@ async fn measure_hour(reader: &Reader, request: &Request, budget: Budget, end_ns
     // These 30 minutes and their baseline make a grid of one hour.
     let hour = reader.context(TimeRange::new(end_ns - 30 * MINUTE_NS, end_ns))?;
     let inventory = Inventory::read(&hour, request).await?;
+    // An overview reads only the `lasting` metrics. The `changing` ones have new series with each new pod or
+    // process.
     let [lasting, changing] = measures::selectors(&inventory);
     let (lasting, _) = size_of_metrics(&hour, [lasting, requests::selectors(&inventory)].concat()).await?;
     let (changing, series) = size_of_metrics(&hour, changing).await?;
     let spans = inventory.spans.as_ref().map_or(0.0, |streams| rows_in(&hour, streams));
+    // The scarcest resource decides. The last term assumes that all series are replaced once in `POD_HOURS`.
     let affordable_hours = (budget.lines / rows_in(&hour, &inventory.lines))
         .min(fitting_scans(&hour, &inventory.lines))
         .min(budget.spans / spans)

@@ -1,4 +1,9 @@
 //! Reads requests and calls from metrics, as the integrations define them.
+//!
+//! A meaning describes one request metric: its counter, and its failures and durations if it has any.
+//! `MetricTraffic` tries the meanings in order, and takes each service from the first metric that has it.
+//! `read_requests` reads the increases of one metric, and a `Tally` sums them by service, operation and
+//! instance.
 
 mod attribution;
 mod calls;

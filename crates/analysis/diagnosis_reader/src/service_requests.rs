@@ -108,6 +108,7 @@ async fn read_metrics_and_spans(
     Ok(sources)
 }
 
+/// Sums the operations of each service, separately for each source. Services without requests are left out.
 fn add_up(sources: Vec<(String, Vec<Requests>)>, inventory: &Inventory) -> Vec<ServiceRequests> {
     let mut all = Vec::new();
     for (source, requests) in sources {

@@ -1,4 +1,7 @@
 //! Finds changes of versions in the times at which each version ran.
+//!
+//! `VersionHistory::changes` merges the time ranges of each version into periods, and sorts the starts of all
+//! periods of a service. Each start whose version differs from that of the previous start is a change.
 
 use crate::namesakes::Services;
 use model::service::ServiceId;

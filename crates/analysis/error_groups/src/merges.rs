@@ -22,6 +22,7 @@ impl Merges {
     /// Reads the merges from `marks`. Their entries may form chains and cycles, because a restore combines entries from two
     /// points in time.
     pub fn of(marks: &Marks) -> Self {
+        // This is a union-find: each entry joins the set of `member` to the set of `target`.
         let mut parents: BTreeMap<u64, u64> = BTreeMap::new();
         let root = |parents: &BTreeMap<u64, u64>, mut number: u64| {
             while let Some(parent) = parents.get(&number).filter(|parent| **parent != number) {

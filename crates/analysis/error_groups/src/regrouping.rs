@@ -33,9 +33,10 @@ impl FormerGroups {
         }
     }
 
-    /// Whether `group` began after `cutoff_ns` and clearly later than other failures of its former groups. These must have begun
-    /// before `cutoff_ns`, or have preceded `group` by more than its own duration. Otherwise `group` may only seem to begin
-    /// later, because of where the data that was read begins.
+    /// Whether `group` began after `cutoff_ns`, and clearly later than another failure of one of its former
+    /// groups. That other failure must have begun before `cutoff_ns`, or have preceded `group` by more than
+    /// the duration of `group`. Otherwise `group` may only seem to be later because of where the read data
+    /// starts.
     pub fn has_begun_later(&self, group: &GroupStats, cutoff_ns: i64) -> bool {
         let (first_ns, last_ns) = (group.first.ts_ns, group.last.ts_ns);
         let quiet_since_ns = first_ns.saturating_sub(last_ns.saturating_sub(first_ns));

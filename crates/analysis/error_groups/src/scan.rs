@@ -1,4 +1,9 @@
-//! The selections that find errors.
+//! Scans the stores for errors.
+//!
+//! Log lines are read with four disjoint selections: lines with an error level, other lines with
+//! `exception_type`, other lines with only `exception_message`, and the remaining lines whose text suggests
+//! an error. Spans are read with one selection. Each selection is passed to the `Collector` in batches,
+//! newest first, until it ends or reaches a limit.
 
 use crate::Reader;
 use crate::collector::Collector;

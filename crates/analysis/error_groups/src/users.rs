@@ -5,7 +5,8 @@ use xxhash_rust::xxh3::xxh3_64;
 /// A group's users are counted exactly up to this number.
 const EXACT_MAX: usize = 10_000;
 
-/// A theta sketch, which stores all user hashes up to a threshold. Their density gives an estimate of the total number of users.
+/// A theta sketch, which stores all user hashes up to a threshold. Their density gives an estimate of the
+/// total number of users: 10,000 hashes in the lowest quarter of the hash range stand for about 40,000 users.
 #[derive(Clone, Debug)]
 pub struct Users {
     /// Ascending.

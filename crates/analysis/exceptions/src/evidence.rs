@@ -48,6 +48,8 @@ impl Evidence {
 fn is_level_stated(line: &str, level: &str) -> bool {
     let line = line.trim_start();
     let first_word = line.split_whitespace().find(|word| word.starts_with(char::is_alphabetic)).unwrap_or("");
+    // A bare exception has no logger's prefix: its first word is a type such as `IOException:`. In any other
+    // line, the exception is taken to begin after the first line break.
     let is_bare =
         !line.starts_with(['{', '[']) && ["Exception:", "Error:"].iter().any(|end| first_word.ends_with(end));
     let start = if is_bare { line.find(first_word) } else { line.find('\n') };
@@ -55,5 +57,6 @@ fn is_level_stated(line: &str, level: &str) -> bool {
     let mut words = exception.split(|c: char| !c.is_alphanumeric() && !"_./-".contains(c));
     let is_level =
         |word: &str| word.trim_end_matches('.').trim_end_matches("ing").eq_ignore_ascii_case(level);
+    // The level is stated if the prefix has it, or if it cannot have come from a word of the exception.
     !matches!(level, "" | "unknown") && (prefix.to_ascii_lowercase().contains(level) || !words.any(is_level))
 }

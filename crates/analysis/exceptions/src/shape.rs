@@ -10,6 +10,8 @@ const VALUE_BYTES_MAX: usize = 256;
 /// fingerprint stay.
 pub fn push_shape(shape: &mut Vec<u8>, text: &[u8]) {
     let (mut word_start, mut has_digit, mut has_error_object) = (shape.len(), false, false);
+    // Each word is copied, and removed again at its end if it has a digit. The extra zero byte ends the last
+    // word.
     for (at, byte) in text.iter().copied().chain([0]).enumerate() {
         if byte.is_ascii_alphanumeric() {
             has_digit |= byte.is_ascii_digit();
@@ -24,6 +26,8 @@ pub fn push_shape(shape: &mut Vec<u8>, text: &[u8]) {
         } else if word == b"error" {
             has_error_object |= after.starts_with(b"\":{") || after.starts_with(b"\": {");
         } else if word == FINGERPRINT {
+            // Keep the whole value of a field such as `error.fingerprint`, or of a `fingerprint` that follows
+            // the start of an `error` object.
             let name_start = &before[..at - FINGERPRINT.len()];
             if has_error_object || name_start.split_last().is_some_and(|(_, rest)| rest.ends_with(b"error")) {
                 shape.extend_from_slice(value_in(after));

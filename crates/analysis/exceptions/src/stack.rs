@@ -64,6 +64,8 @@ fn find_custom_header(line: &str) -> Option<(&str, &str)> {
         let name = kind.rsplit('.').next().unwrap_or(kind);
         let is_qualified = name.len() < kind.len();
         let is_camel_case = name.contains(char::is_lowercase) && name.matches(char::is_uppercase).count() > 1;
+        // With a colon, the word must be a qualified or CamelCase name. Without one, it must be qualified and
+        // end the line.
         let is_header = if kind.len() < word.len() {
             is_qualified || is_camel_case
         } else {

@@ -22,7 +22,8 @@ pub(crate) fn find(message: &str) -> Option<&str> {
     line.get(at..at + 3)
 }
 
-/// Whether the word that begins at `at` in `text` is a status code.
+/// Whether the word that begins at `at` in `text` is a status code. It must be a known code, and the word
+/// before or after it must mark it as one, as in `status 503`, `returned 404 for` or `502 Bad Gateway`.
 pub(crate) fn is_at(text: &[u8], at: usize) -> bool {
     let Some((digits @ [b'3'..=b'5', b'0'..=b'9', b'0'..=b'9'], after)) = text[at..].split_first_chunk()
     else {
@@ -30,6 +31,7 @@ pub(crate) fn is_at(text: &[u8], at: usize) -> bool {
     };
     let code = digits.iter().fold(0, |code, digit| code * 10 + u16::from(digit - b'0'));
     let before = &text[at.saturating_sub(CONTEXT_BYTES)..at];
+    // The digits are part of something longer, such as a decimal number, an address, a path or a word.
     let is_part = matches!(after, [b'.' | b'-' | b',', b'0'..=b'9', ..])
         || matches!(before, [.., b'0'..=b'9', b'.' | b'-' | b',' | b':'] | [.., b'/'])
         || after.first().is_some_and(u8::is_ascii_alphanumeric);

@@ -32,6 +32,8 @@ impl Alert {
     }
 
     /// The threshold with which [`Alert::expression`] gives `expression`; `None` if there is none.
+    ///
+    /// Each number in `expression` is tried as the threshold, until the normalised expressions are equal.
     pub fn threshold_in(&self, expression: &str) -> Option<f64> {
         self.threshold.as_ref()?;
         let (expr, wanted, mut numbers) =

@@ -59,6 +59,7 @@ impl Integration {
         Some(json!({"mode": "absolute", "steps": steps, "trefoilAlert": name}))
     }
 
+    /// Colours a panel by health: as "Up" or "Down", or by the threshold of its alert.
     fn add_health(&self, panel: &Panel, json: &mut Value) {
         let defaults = &mut json["fieldConfig"]["defaults"];
         if panel.kind == PanelKind::Stat && panel.current.as_ref().is_some_and(|one| one.of == Reduction::Up)
@@ -127,7 +128,8 @@ fn current_values(panels: &[Panel]) -> Vec<Panel> {
             Reduction::Max => "max",
             Reduction::Sum => "sum",
         };
-        // The line break ends a comment.
+        // The line break ends a PromQL comment at the end of the expression, which would otherwise swallow
+        // the parenthesis.
         let expr = format!("{function}({}\n)", first.expr.trim_end());
         let queries = vec![Query { expr, legend: String::new(), unit: None, alert: None }];
         let description =
@@ -141,6 +143,8 @@ fn data_source() -> Value {
     json!({"type": "prometheus"})
 }
 
+/// The JSON of a dashboard variable. It offers the values of its label among the series of `selector` that
+/// match the `earlier` variables.
 fn variable(variable: &Variable, selector: &str, earlier: &[Variable]) -> Value {
     let conditions: Vec<_> =
         earlier.iter().map(|Variable { label, .. }| format!("{label}=~\"${label}\"")).collect();

@@ -46,7 +46,8 @@ pub fn with_threshold(text: &str, value: f64) -> String {
     splice(text, thresholds.map(|(place, _)| (place, value.to_string())))
 }
 
-/// Parses a query with variables. The positions in the tree and in errors are those in `text`.
+/// Parses a query with variables. Each variable is replaced by a sample value that is padded to the same
+/// length, so the positions in the tree and in errors are those in `text`.
 pub fn parse(text: &str) -> Result<Expr> {
     let padded = references(text).filter_map(|(place, name)| {
         let mut variables = TIME_VARIABLES.into_iter().chain([(THRESHOLD, "1")]);

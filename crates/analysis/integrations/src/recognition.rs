@@ -38,7 +38,8 @@ pub struct Recogniser {
 }
 
 impl Recogniser {
-    /// The recognised integrations of `catalog`. One read serves all whose selectors are only names.
+    /// The recognised integrations of `catalog`. One read of the metric names decides all selectors that
+    /// consist only of a name.
     ///
     /// # Errors
     /// Errors of the store.
@@ -89,6 +90,8 @@ impl Recogniser {
         let names = StoredNames::new(&integration.recognising_names(), stored);
         for text in &integration.recognised_by {
             let mut matchers = promql_syntax::parse_selector(text)?;
+            // The store is queried only for a selector without a metric name, or with further matchers on a
+            // metric that exists.
             let has_series = match query::metric_names(text).first().map(|name| names.get(name)) {
                 None => !self.names(matchers).await?.is_empty(),
                 Some(name) if !stored.iter().any(|known| known == name) => false,

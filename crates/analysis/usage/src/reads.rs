@@ -1,4 +1,9 @@
-//! The selectors that were read, with the last time for each kind of reader.
+//! Records which selectors were read, with the last time for each kind of reader.
+//!
+//! A `ReadLog` has a bounded size, and must also forget the values that delete requests cover. In both cases
+//! it first widens a selector to its metric or service, so that `http_requests_total{pod="a"}` becomes
+//! `http_requests_total`. Only if that is not enough is the selector dropped. `since_ms` then advances, so
+//! that data which was read is never reported as unread.
 
 mod awaited;
 mod matching;
@@ -159,6 +164,7 @@ impl ReadLog {
         for (selector, reads) in &saved.selectors {
             match self.selectors.get_mut(selector) {
                 Some(own) if own.count > reads.count => own.count -= reads.count,
+                // The count has not grown but the times differ, so the entry is kept.
                 Some(own) if own != reads => {}
                 _ => _ = self.remove(selector),
             }

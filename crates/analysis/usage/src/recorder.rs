@@ -137,8 +137,9 @@ impl Select for RecordingSelect {
         if signal.has_series() {
             self.record_counted_spans(&selection);
         }
-        // An alert on all lines or spans depends on each service. A rule on all metrics only counts series, and the
-        // search for long spans only prepares a join.
+        // A selection without a specific matcher counts only for a rule on all logs or spans, because that
+        // rule depends on every service. A rule on all metrics only counts series, and the search for long
+        // spans (`running_at_ns`) only prepares a join.
         let is_needed =
             self.reader == Reader::Rule && signal.has_events() && selection.running_at_ns.is_none();
         if is_needed || selection.matchers.iter().any(is_specific) {

@@ -1,4 +1,9 @@
 //! The usage in a time range: volumes, growth, last reads and proposals.
+//!
+//! `report` reads the stream statistics day by day into a `Tally`, which groups them into rows. A detailed
+//! report also reads the period of the same length before the range, to show growth. A report by pattern
+//! splits the rows of the services into log patterns. `finish` sorts and limits the rows, and adds the
+//! proposals.
 
 mod days;
 mod patterns;

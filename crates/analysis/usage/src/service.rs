@@ -1,4 +1,9 @@
 //! Keeps reads and monthly volumes in the bucket, where all nodes find them.
+//!
+//! Queries record their selectors in memory (`Recorder`). `keep_reads` regularly merges these into one
+//! document for each tenant, and then subtracts what it has saved from the memory. `reads` combines that
+//! document with the unsaved reads of this node. `update_ledger` adds the volumes of the stores to the
+//! monthly documents.
 
 use crate::document::JsonDocuments;
 use crate::erasure::names_values;
@@ -175,7 +180,8 @@ impl UsageService {
         all.into_iter().filter(|tenant| is_last || needs_room || !can_wait(tenant)).collect()
     }
 
-    /// A server that does not record clears the time, so that the period starts again when recording is turned on.
+    /// Updates the time since which reads are recorded. A server that does not record clears the time, so
+    /// that the period starts again when recording is turned on.
     async fn save_since(&self, lost_until_ms: i64) -> Result<()> {
         let edit = |saved: Option<i64>| {
             let since_ms =

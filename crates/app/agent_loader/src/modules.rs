@@ -1,4 +1,9 @@
-//! Downloads the remote modules that Alloy files import. The local copies let the agent start while those hosts are down.
+//! Downloads the remote modules that Alloy files import. The local copies let the agent start while those
+//! hosts are down.
+//!
+//! A module may import further modules, so `refresh` works in rounds. Each round translates the configuration
+//! with the current copies, and loads the modules that are missing or due. It stops when no copy has changed.
+//! If a changed module imports from Git without the permission to run it, the replaced copies are restored.
 
 use crate::ConfigSource;
 use agent::Programs;

@@ -27,7 +27,8 @@ pub struct RemoteConfig {
 }
 
 impl RemoteConfig {
-    /// The configuration that `options` name by a URL; `None` if they name a file. From then on they name the copy.
+    /// Returns the remote configuration if `options` name a URL, and `None` if they name a file. For a URL,
+    /// `options` is changed to name the local copy.
     ///
     /// # Errors
     /// The system does not allow an HTTP client, or `ca_cert` is unusable.
@@ -69,7 +70,7 @@ impl RemoteConfig {
         }
     }
 
-    /// Loads the configuration. The file changes only if the text is another one and valid.
+    /// Downloads the configuration. The local copy is replaced only if the new text differs and is valid.
     ///
     /// # Errors
     /// The reason why there is no valid configuration. The file stays then.

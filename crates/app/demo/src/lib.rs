@@ -65,7 +65,8 @@ pub fn adjust(config: &mut Config) -> Result<()> {
     add_receiver(config)
 }
 
-/// Lets the server accept the history of the demo and existing log files, which are old and come as fast as they can be read.
+/// Lets the server accept the history of the demo and existing log files, which are old and arrive as fast as
+/// they can be read.
 pub fn raise_limits(limits: &mut Limits) {
     limits.metrics_generator_ingestion_time_range_slack = Period::seconds(past_metrics::SLACK_S);
     // The demo sends the metrics of its history itself, because it needs the service graph, too.

@@ -16,7 +16,9 @@ pub fn halves(body: &[u8]) -> Option<[Vec<u8>; 2]> {
     Some([encoder.compress_vec(&first).ok()?, encoder.compress_vec(&second).ok()?])
 }
 
-/// Divides the fields with one of `numbers` between two messages. Both messages get all other fields, such as labels.
+/// Gives the first half of the fields with one of `numbers` to one message, and the second half to another.
+/// Both messages get all other fields, such as labels. Returns `None` if there are fewer than two fields to
+/// divide, or if `message` is malformed.
 fn halve(message: &[u8], numbers: &[u32]) -> Option<[Vec<u8>; 2]> {
     let (mut reader, mut fields) = (FieldReader::new(message, "push"), Vec::new());
     let mut rest = message;
@@ -37,6 +39,7 @@ fn halve(message: &[u8], numbers: &[u32]) -> Option<[Vec<u8>; 2]> {
     (count > 1).then_some(halves)
 }
 
+/// Splits a push that has only one group, such as a single stream, by dividing the rows of that group.
 fn halve_only_group(message: &[u8]) -> Option<[Vec<u8>; 2]> {
     let mut reader = FieldReader::new(message, "push");
     let (number, group) =

@@ -1,5 +1,10 @@
-//! Reads Loki's bucket. The index entries and the listed object names are sorted together on disk, which shows whether each chunk has both
-//! an entry and an object.
+//! Reads Loki's bucket. `plan` works in these steps:
+//!
+//! - It reads the delete requests, the index and the listing of objects into an `Inventory`.
+//! - The inventory sorts index entries and object names together on disk, which shows whether each chunk has
+//!   both an entry and an object.
+//! - A `JobPlanner` groups the sorted chunks into jobs. It runs twice: once to count the work for the plan,
+//!   and again, lazily, to produce the jobs that `chunks::Reader` runs.
 
 mod chunks;
 mod deletes;

@@ -163,6 +163,8 @@ impl StoredObjects {
         silences: &mut BTreeMap<String, Vec<Value>>,
     ) -> Result<Upload> {
         let Object { kind, tenant, namespace, body } = object;
+        // `is_same` is `None` if the server lacks the object. Otherwise it says whether the server's version
+        // is equal.
         let (path, is_same) = match kind {
             Kind::RuleGroup => {
                 let path = format!("{}/{}", self.rules_path, escaped(namespace));
@@ -226,7 +228,8 @@ impl Object {
     }
 }
 
-/// The buckets that may have objects. Unless Loki's file names a store for rules, they are beside the chunks.
+/// Returns the buckets that may have objects. Unless Loki's configuration file names a store for rules, the
+/// rules are in the same buckets as the chunks.
 fn buckets(location: &Location, options: &Options) -> Result<Vec<ReadOnlyBucket>> {
     if matches!(options.product, Product::Loki(_)) {
         let invalid = |error| Error::invalid(format!("cannot use the store of Loki's ruler: {error:#}"));

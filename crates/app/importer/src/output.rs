@@ -98,6 +98,8 @@ impl Sender {
             if response.is_too_large
                 && let Some([first, second]) = halves(&body)
             {
+                // `parts` is a stack, so the first half is pushed last. The row counts of the halves are
+                // estimates.
                 parts.extend([(second.into(), rows - rows / 2), (first.into(), rows / 2)]);
                 continue;
             }
@@ -108,6 +110,9 @@ impl Sender {
         Ok(total)
     }
 
+    /// Sends `body`, and retries connection errors and the statuses 408, 429 and 5xx for up to `RETRY_TIME`.
+    /// The statuses 400, 413 and 422 count as a rejection of all `rows`, and any other status but 200 is an
+    /// error.
     async fn send_with_retries(&self, tenant: &str, body: Bytes, rows: u64) -> Result<PushResponse> {
         let (started, mut has_warned) = (Instant::now(), false);
         let mut backoff = Backoff::new(Duration::from_millis(100), Duration::from_secs(5));

@@ -1,4 +1,5 @@
-//! The data that an import will take, and the data that it leaves out.
+//! The plan of an import: the data that it will import, the data that it leaves out, and its estimated
+//! duration.
 
 use crate::Options;
 use crate::target::Target;
@@ -36,6 +37,8 @@ impl Plan {
         options.workers.min(self.workers_max.unwrap_or(usize::MAX)).max(1)
     }
 
+    /// Estimates the duration as the longer of two times: for processing the bytes, and for the requests to
+    /// the bucket.
     pub(crate) fn seconds(&self, options: &Options, is_local: bool) -> f64 {
         let cores = std::thread::available_parallelism().map_or(1, usize::from).min(self.workers(options));
         let limit = if options.rate_bytes == 0 { f64::MAX } else { options.rate_bytes as f64 };

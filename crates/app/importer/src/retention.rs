@@ -9,7 +9,8 @@ use std::cmp::Reverse;
 /// The retention of a tenant at one moment.
 #[derive(Debug)]
 pub struct Retention {
-    /// The first rule that matches applies.
+    /// Selectors, each with the oldest time that it retains, in descending priority. The first rule that
+    /// matches applies.
     rules: Vec<(RowSelector, i64)>,
     default_ns: i64,
 }
@@ -46,6 +47,8 @@ impl Retention {
         for (selector, oldest_ns) in self.rules.iter().filter(|(selector, _)| selector.matches_stream(labels))
         {
             result_ns = result_ns.min(*oldest_ns);
+            // A rule without row conditions covers the whole stream. After any other rule, the remaining rows
+            // fall to later rules.
             if selector.rows.is_empty() {
                 return result_ns;
             }

@@ -1,4 +1,7 @@
-//! Reads stored metrics and puts their samples into requests.
+//! Reads stored metrics and packs their samples into remote write requests.
+//!
+//! Each `Batch` has a request and the `Position` from which its source can be resumed once the server has
+//! stored that request.
 
 use crate::Retention;
 use crate::metric_files::{SeriesPart, Source};
@@ -121,6 +124,11 @@ pub fn read_all(
     summary
 }
 
+/// Reads the source with the index `number` from `start` on, and sends its batches. `done_bytes` is the size
+/// of the earlier sources, for the progress display.
+///
+/// A source without a known end cannot be resumed in the middle: the offset 0 means unfinished, and any other
+/// offset means finished.
 fn read_source(
     source: &Source,
     number: usize,

@@ -1,7 +1,8 @@
-//! Values for the Helm charts of Loki, Mimir and Tempo, and for those that watch a cluster, translated into values for the chart of Trefoil.
+//! Translates the values for the Helm charts of Loki, Mimir and Tempo, and for cluster monitoring charts,
+//! into values for Trefoil's chart.
 //!
-//! Tables translate each value alone. The result is then completed and judged as a whole: it must not expose more than the original,
-//! and nothing that it keeps may need something that it has dropped.
+//! Tables first translate each value on its own. The result is then completed and checked as a whole: it must
+//! not expose more than the original, and no kept value may depend on a dropped one.
 //!
 //! | module | job |
 //! |---|---|

@@ -21,7 +21,8 @@ const DEFAULTS_OF_TEMPO: [(&str, &str); 2] = [
     ),
 ];
 
-/// Returns the warnings about `file`, which has Trefoil's keys and has led to `config`. `rules` are texts with their names.
+/// Returns the warnings about `file`, which has Trefoil's keys and from which `config` was read. `rules` has
+/// the name and the text of each rule file or expression.
 ///
 /// # Errors
 /// A [`crate::RefusedKey`] for a difference that would leave data unprotected.

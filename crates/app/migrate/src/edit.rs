@@ -23,6 +23,8 @@ pub fn change_keys(text: &str, changes: &[KeyChange]) -> Result<String> {
     })
 }
 
+/// Rewrites the top-level section of each change. The same changes are also applied to the parsed file, and
+/// the new text is accepted only if it parses to that result.
 fn try_change(text: &str, changes: &[KeyChange]) -> Result<String> {
     let mut changed = format!("{}\n", text.trim_end()).trim_start_matches('\n').to_owned();
     let mut expected = parse(&variables::expand(text))?;

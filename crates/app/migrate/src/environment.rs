@@ -12,7 +12,9 @@ const PREFIX: &str = "TREFOIL_";
 const CLUSTER_SECRET: (&str, &str) = ("TREFOIL_CLUSTER_SECRET", "trefoil.cluster_secret");
 const PREVIOUS_SECRET: (&str, &str) = ("TREFOIL_PREVIOUS_CLUSTER_SECRET", "trefoil.previous_cluster_secret");
 
-/// Takes the secrets that `config` lacks from `variables`. `file` is the text of the configuration file, which may name any variable.
+/// Fills in the cluster secrets that `config` lacks from `variables`, and rejects variables that look like a
+/// setting but are not read. `file` is the text of the configuration file; a variable that it mentions is
+/// never rejected.
 ///
 /// # Errors
 /// A [`RefusedKey`] for a variable that looks like a protective setting, while that setting has its default.

@@ -134,6 +134,7 @@ pub(crate) fn server_arguments(args: Vec<String>) -> Vec<String> {
             None => settings.push((false, vec![(key_of_flag(name), value)])),
         }
     }
+    // Flags that take precedence go last, so that they overwrite the others. The sort is stable.
     settings.sort_by_key(|(is_winner, _)| *is_winner);
     let settings = settings.iter().flat_map(|(_, settings)| settings);
     translated.extend(settings.map(|(key, value)| format!("--loki-flag={key}={value}")));
@@ -193,7 +194,11 @@ fn foreign_flag(arg: &str) -> Option<&str> {
     }
 }
 
-/// The configuration key that a flag sets.
+/// Returns the configuration key that the flag `name` sets.
+///
+/// The tables of exceptions are tried first. Otherwise hyphens become underscores, so that
+/// `server.http-listen-port` sets `server.http_listen_port`. If Trefoil has no such key but a limit of that
+/// name, the flag sets the limit in `limits_config`.
 fn key_of_flag(name: &str) -> String {
     if let Some((_, key)) = KEYS_OF_FLAGS.iter().find(|(flag, _)| *flag == name) {
         return (*key).to_owned();

@@ -108,8 +108,9 @@ fn parse_sections(text: &str, path: &Path, is_expanded: bool) -> Result<Value> {
     }
 }
 
-/// Reads the file at `path` as Helm does, which allows repeated keys; `None` unless it has values for a chart. With `is_named`, the
-/// user has said that it does.
+/// Reads the file at `path` as Helm does, which allows repeated keys. Returns `None` unless the file has
+/// values for a chart. `is_named` means that the user has named the chart, so the file's keys need not
+/// identify one.
 pub fn read_values(path: &Path, expand_env: bool, is_named: bool) -> Option<Value> {
     let text = base::text_file::read(path).ok()?;
     let text = if expand_env { variables::expand(&text) } else { text };

@@ -49,7 +49,8 @@ impl MixedFile {
     /// Returns a warning if the file is probably meant as Prometheus'. `directory` is the data directory of the server.
     ///
     /// # Errors
-    /// The server would start without data, although it has stored some when the file was read as Prometheus'.
+    /// The data directory is unused, but the server has data from a time when the file was read as
+    /// Prometheus'. It would start without that data.
     pub fn check(&self, directory: &Path) -> Result<Option<String>> {
         let has_store = |directory: &Path| STORE_ENTRIES.iter().any(|name| directory.join(name).exists());
         let earlier = directory.join(product::PROMETHEUS_DATA_DIRECTORY);

@@ -29,6 +29,8 @@ pub fn unmet(settings: &Value, runtime: &Value) -> Vec<(String, String)> {
     let tenants = runtime["overrides"].as_object().into_iter().flatten();
     let tenants =
         Vec::from_iter(tenants.map(|(name, limits)| (name, product::translate_limits(limits).file)));
+    // Returns the path at which `key` is set to something other than its default: in the settings, or in the
+    // limits of a tenant.
     let place_of = |key: &str| {
         let is_set = |value: &Value| !is_unset(value) && tree::at(&DEFAULTS, key) != Some(value);
         if tree::at(settings, key).is_some_and(is_set) {

@@ -184,7 +184,8 @@ pub fn keys_that_need_values() -> Vec<(String, &'static str)> {
         .collect()
 }
 
-/// The limits and switches in `table` that protect, but that Trefoil does not have.
+/// Returns the paths that `table` rejects, such as protective limits and switches that Trefoil lacks. Only
+/// keys directly in `SECTIONS_WITH_UNIQUE_NAMES` are included.
 fn refused_paths(table: &Table<'_>) -> Vec<String> {
     let refused = table.iter().filter(|(_, effect)| matches!(effect, KeyEffect::Refused(_)));
     let paths = refused.flat_map(|(entry, _)| walk::paths_of(entry));
@@ -215,7 +216,7 @@ pub fn keys(table: &Table<'_>, others: &Table<'_>) -> Vec<ProtectiveKey> {
     keys
 }
 
-/// The flag that `written` is a misspelling of, if it is protective.
+/// Returns the protective flag of which `written` is probably a misspelling.
 pub fn nearest_flag(written: &Spelling) -> Option<&'static str> {
     let aliases = ALIASES.into_iter().filter(|(_, meant)| meant.starts_with('-'));
     let flags = FLAGS.iter().map(|flag| (*flag, *flag)).chain(aliases);

@@ -55,6 +55,7 @@ fn read<T: DeserializeOwned>(file: &Value, key: &str) -> Option<T> {
     config::yaml::read(tree::at(file, key)?.clone()).ok()
 }
 
+/// Sets `key` to `value`, or fails if `file` already has a different value there.
 fn set<T: DeserializeOwned + Display + PartialEq>(file: &mut Value, key: &str, value: T) -> Result<()> {
     if tree::at(file, key).is_none() {
         let text = value.to_string();

@@ -87,7 +87,8 @@ fn refuse_discovery(path: &str, section: &Value) -> Result<()> {
     }
 }
 
-/// Makes the paths in a file of Prometheus relative to its `directory`.
+/// Resolves the relative paths in a Prometheus file against `directory`, which contains that file. Labels and
+/// URL parameters are skipped, even if their names end with `_file`.
 pub fn resolve_paths(value: &mut Value, directory: &Path) {
     let resolve = |path: &mut Value| {
         if let Some(text) = path.as_str().filter(|text| !text.is_empty()) {

@@ -1,4 +1,9 @@
 //! Loads the configuration of the server: defaults, then the file, then flags.
+//!
+//! `resolve` translates another product's file into Trefoil's keys (`translate_file`), merges `--set` and the
+//! flags over it, and adds the product's defaults. It then checks all keys once more as Trefoil's own, parses
+//! them into a `Config`, and derives the settings that depend on others, such as the object store and the
+//! memory limits.
 
 use crate::effect::{self, KeyEffect, RefusedKey};
 use crate::flags::prometheus::RECEIVER;
@@ -147,7 +152,8 @@ pub(crate) fn resolve(sources: &Sources<'_>, original: &Value) -> Result<(Loaded
     Ok((LoadedConfig { config, product, warnings, notes, derived_limits, shared_limits }, file))
 }
 
-/// Returns a warning for each key of `--set` to which a flag of another product gives a different value. Values may be secrets.
+/// Returns a warning for each key of `--set` to which a flag of another product gives a different value. The
+/// warning omits the values, because they may be secrets.
 fn overridden_by_flags(sources: &Sources<'_>) -> Vec<String> {
     let flags = sources.flags.iter().filter(|pair| !pair.starts_with(DROP_LABEL_FLAG));
     let flags: HashMap<_, _> = flags.filter_map(|pair| pair.split_once('=')).collect();
@@ -214,7 +220,8 @@ fn limit_to_prometheus(config: &mut Config, file: &Value, sources: &Sources<'_>)
     }
     if permissions.iter().all(|name| name != "all") {
         let receivers = sources.flags.iter().filter_map(|pair| pair.strip_prefix(RECEIVER));
-        // The admin API is off by default only for Prometheus, so only there does it being on mean that somebody chose it.
+        // The admin API is off by default only for a Prometheus file. So only there does an enabled admin API
+        // show that the operator wants it.
         let is_prometheus = sources.product == Some(Product::Prometheus);
         let admin_api = (is_prometheus && config.trefoil.enable_admin_api).then_some("admin-api");
         permissions.extend(receivers.chain(admin_api).map(str::to_owned));

@@ -31,6 +31,8 @@ pub fn of_loki(file: &Value) -> Result<Vec<StorageConfig>> {
     Ok(stores)
 }
 
+/// Returns the store of one schema `period`. It builds a minimal Loki file with only that period and the
+/// storage sections of `file`, and reads it as the server would.
 fn of_period(file: &Value, period: &Value) -> Result<StorageConfig> {
     let mut part = json!({"schema_config": {"configs": [period]}});
     // Loki takes `common.storage` as the defaults of `storage_config`.

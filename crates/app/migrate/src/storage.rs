@@ -1,5 +1,12 @@
-//! Handles the different ways in which a Loki file can name an object store. Either that store is used or the server refuses to start,
-//! because logs that went to the local disk instead would be lost with the host.
+//! Handles the different ways in which a Loki file can name an object store. Either that store is used or the
+//! server refuses to start, because logs that went to the local disk instead would be lost with the host.
+//!
+//! `apply` uses the first of these that exists:
+//!
+//! - A bucket in `common.storage`.
+//! - The store that the last period of `schema_config` names. Its settings come from `named_stores`, from a
+//!   Thanos-style `object_store` section, or from `storage_config`, in this order.
+//! - A bucket in `storage_config`.
 
 use crate::effect::{self, KeyEffect, RefusedKey, not_needed};
 use crate::walk::{OWN_KEYS, Walk};
@@ -47,8 +54,9 @@ pub fn apply(config: &mut Config, file: &Value) -> Result<()> {
     }
 }
 
-/// Returns a warning for each bucket in `storage_config` that another one of its kind overrides. Loki prefers the former, but a
-/// server that changed its bucket would lose its data.
+/// Returns a warning for each bucket in `storage_config` that is overridden by another bucket of the same
+/// kind of store. Loki would prefer the bucket in `storage_config`, but a server that switched to it would
+/// lose its data.
 ///
 /// # Errors
 /// A [`RefusedKey`] if only the overridden section asks for an encryption.
@@ -130,6 +138,8 @@ fn check_encryption(path: &str, s3: &S3Config) -> Result<()> {
     Err(RefusedKey::error(format!("{path}.{}", error.key), error.reason))
 }
 
+/// Fills in the local directory and the object prefix of `common.storage` from the other storage sections,
+/// unless they are already set.
 fn copy_settings_for_all_stores(config: &mut Config, file: &Value) {
     let (storage, legacy) = (&mut config.common.storage, &config.storage_config);
     let directory = &mut storage.filesystem.chunks_directory;

@@ -157,7 +157,7 @@ pub fn remove_empty(section: &mut Value) {
     }
 }
 
-/// Removes the keys that have their default value.
+/// Returns a copy of `section` without the keys that have their default value.
 pub fn without_defaults(section: &Value, defaults: &Value) -> Value {
     let (Value::Object(keys), Value::Object(_)) = (section, defaults) else { return section.clone() };
     let changed = keys.iter().filter(|(key, value)| defaults.get(*key) != Some(value));

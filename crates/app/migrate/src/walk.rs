@@ -1,4 +1,12 @@
 //! Walks the keys of a file and looks up the effect of each key in tables.
+//!
+//! A key is resolved in up to three steps:
+//!
+//! - `add_section` maps its path to a target path with `table`. For example, Mimir's `limits.ingestion_rate`
+//!   becomes `limits_config.ingestion_rate`.
+//! - `translate_value` copies the value if `schema` has the target.
+//! - Otherwise `add_other` looks the target up in `others`, which may give a newer name or a reason to drop
+//!   the key. A key that is not there either gets the effect `unknown`.
 
 use crate::effect::{Effects, KeyEffect};
 use crate::tree;
@@ -77,7 +85,8 @@ impl Walk<'_> {
                         add(&mut output.file, &target, value);
                     }
                 }
-                // Such a key can have a meaning without a value.
+                // A key that the table lists as used can have a meaning even if it is null, so it bypasses
+                // `note`.
                 Some(("", KeyEffect::Used)) => output.effects.push((path, KeyEffect::Used)),
                 other => {
                     let effect = other.map_or(&self.unknown, |(_, effect)| effect);
@@ -204,13 +213,14 @@ fn add(file: &mut Value, path: &str, value: Value) {
     *file = under;
 }
 
-/// The effect of `path` in `table`, with the part of the path after its entry.
+/// Returns the part of `path` after the longest matching entry of `table`, and the effect of that entry.
 fn entry<'t, 'p>(table: &'t Table<'_>, path: &'p str) -> Option<(&'p str, &'t KeyEffect)> {
     let entries = table.iter().filter_map(|(entry, effect)| Some((rest_after(entry, path)?, effect)));
     entries.min_by_key(|(rest, _)| rest.len()).map(|(rest, effect)| (rest.trim_start_matches('.'), effect))
 }
 
-/// The part of `path` after the entry of a table; `None` if the entry does not match.
+/// Returns the part of `path` after a table's `entry`, or `None` if the entry does not match. For the entry
+/// `server.a|b_`, the path `server.a.x` gives `.x`, and `server.b_y` gives `y`.
 fn rest_after<'p>(entry: &str, path: &'p str) -> Option<&'p str> {
     if entry.is_empty() {
         return Some(path);

@@ -61,6 +61,8 @@ pub fn protect(
                 [None, Some(tenant)].into_iter().filter_map(|key| all.get(&key)).flat_map(|of| of.keys());
             let used: Vec<String> =
                 names.flat_map(|name| label_access::stored_names(Signal::Sample, name)).collect();
+            // Keeps the labels that a policy uses, also in their forms with the prefix `client_` or
+            // `server_`.
             labels.retain(|label| {
                 let label = label_access::label_name(label);
                 let is_named = |side| used.iter().any(|name| label.strip_prefix(side) == Some(name.as_str()));
@@ -110,6 +112,7 @@ fn by_tenant(
     }
     of_rules.iter().for_each(|(tenant, name)| add(Some(tenant.clone()), name));
     let of_bindings = config.trefoil.role_bindings.iter().map(|binding| {
+        // The tenant `*` becomes `None`, which stands for all tenants.
         let tenants = binding.tenants.iter().map(|id| Tenant::new(id).ok().filter(|_| id != "*"));
         (tenants.collect::<Vec<_>>(), binding.selectors.clone())
     });

@@ -29,8 +29,11 @@ const PAUSE: Duration = Duration::from_secs(1);
 /// between nodes.
 const REQUEST_BYTES: usize = 2 << 20;
 
+/// One request to a holder.
 enum Delivery {
+    /// A report of a rule group's state, or a part of such a report.
     State(Request),
+    /// Alerts that end at their end time unless they are sent again.
     Expiring(Vec<PostedAlert>),
 }
 
@@ -102,6 +105,8 @@ impl AlertDistributor {
         if !self.rulers.alerting.is_on() || self.rulers.has_wrong_clock() {
             return;
         }
+        // An alert is identified by its labels before relabelling and by the time at which it fired. This key
+        // links each relabelled message to its record in `state`.
         let occurrence =
             |message: &AlertMessage| (AlertId::of(&message.texts.labels), Some(message.starts_ns));
         // The texts stay empty if relabelling drops the alert.
@@ -164,6 +169,9 @@ impl AlertSink for AlertDistributor {
         self.distribute(tenant, messages, state, self.rulers.has_earlier_release());
     }
 
+    /// Asks the tenant's holders for their copies of the state of `group`, and merges them. The flag says
+    /// whether any holder's copy is known to be complete. While the cluster has a node of an earlier release,
+    /// no holder is asked, and the empty state counts as complete.
     fn recall<'a>(&'a self, group: &'a GroupKey, names: Vec<String>) -> BoxFuture<'a, (GroupState, bool)> {
         Box::pin(async move {
             let (mut state, mut is_whole) = (GroupState::default(), self.rulers.has_earlier_release());
@@ -198,7 +206,8 @@ fn built_in_message(alert: PostedAlert, url: &str, time_ns: Range<i64>) -> Alert
 }
 
 /// Splits the report of `state` into requests. They must be sent in order, because the last request resolves
-/// every alert that is in none of them.
+/// every alert that is in none of them. That request has all rules of `state`, but only the alerts of the
+/// last part.
 fn report_in_parts(mut state: GroupState) -> impl Iterator<Item = Request> {
     let mut parts = state.parts(state.records(), REQUEST_BYTES);
     let mut last = parts.pop().unwrap_or_default();

@@ -72,8 +72,8 @@ pub fn start(
         objects.provision_routes(&service)?;
     }
     if config.has_default_tenant() {
-        // Start the default tenant's Alertmanager now: its receivers may have been notified of alerts that no rule reports after
-        // this start.
+        // Start the default tenant's Alertmanager now, without waiting for an alert. Before the restart, its
+        // receivers may have been notified of alerts that no rule reports any more.
         service.for_tenant(&Tenant::single());
     }
     let (followed, swept) = (service.clone(), service.clone());

@@ -1,4 +1,6 @@
 //! This process as a member of a cluster: its record, gossip, and the port for requests of other nodes.
+//!
+//! A `ClusterNode` goes through `open`, `check_disk`, `connect`, `run`, `leave` and `stop`, in this order.
 
 mod access_report;
 mod alerts;

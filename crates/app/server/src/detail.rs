@@ -40,7 +40,8 @@ impl<S: AlertSink> AlertSink for DetailOfAlerts<S> {
 
     fn send(&self, tenant: &Tenant, messages: Vec<AlertMessage>, state: Option<GroupState>) {
         let now_ns = self.clock.now_ns();
-        // Messages are repeated while an alert fires. A repetition finds the request that the first message made, and adds none.
+        // Messages are repeated while an alert fires. For a repeated message, the request of the first
+        // message already exists, so no second request is added.
         let is_new = |alert: &&AlertMessage| {
             !alert.is_outdated() && alert.ends_ns > now_ns && now_ns - alert.starts_ns < RANGE_MS * MS_NS
         };

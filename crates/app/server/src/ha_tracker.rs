@@ -85,8 +85,8 @@ fn merge(admission: &AdmissionState, present: Option<Document>, interval: Durati
     let saved = present.map_or(Ok(Vec::new()), |document| parse(&document.content))?;
     admission.ha_tracker.merge(&saved);
     let elections = admission.ha_tracker.elections();
-    // Other nodes only need to know that a server is still sending, so a time that has advanced by less than half an interval is
-    // not worth a write.
+    // Other nodes only need to know that the elected replica is still sending, so a time that has advanced by
+    // less than half an interval is not worth a write.
     let half_ms = interval.as_millis() as i64 / 2;
     let is_known = |election: &Election| {
         saved.iter().any(|other| {

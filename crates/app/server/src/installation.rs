@@ -321,6 +321,8 @@ pub(crate) fn default_file() -> Option<PathBuf> {
     std::env::var_os(DEFAULT_FILE_VARIABLE).map(PathBuf::from).filter(|file| file.exists())
 }
 
+/// Falls back to the configuration file of the packaged service if the command line names no server, there is
+/// no default file, and the default data directory does not exist.
 fn with_service_file(
     mut source: ConfigSource,
     default_file: Option<PathBuf>,
@@ -339,6 +341,10 @@ fn with_service_file(
 
 /// Chooses the product, and returns it with the reason for the choice. `used` is the data directory, or
 /// `None` if that directory is new.
+///
+/// The command line decides first, then the last run in the directory, then a file name such as
+/// `trefoil.yaml`, and finally the keys, which suggest `suggested`. The file name does win over a last run
+/// that used another file.
 fn choose_product(
     source: &ConfigSource,
     suggested: Product,

@@ -159,6 +159,8 @@ impl Reloader {
                 state.restart.show(self.clock.monotonic_ns());
                 let Some(files) = state.installation.fingerprint(&self.in_force()) else { continue };
                 failed_looks = if state.error.is_some() { failed_looks + 1 } else { 0 };
+                // Reload if the files are the same as at the previous check, and either differ from those
+                // that were last read, or the last reload failed and is due for a retry.
                 seen.replace(files) == Some(files) && (files != state.files || failed_looks >= RETRY_LOOKS)
             };
             if is_due {
@@ -207,6 +209,9 @@ impl Reloader {
         result.map_err(Error::invalid)
     }
 
+    /// Loads the configuration, validates and prepares every part, and then applies all of them. A changed
+    /// key that needs a restart is only reported, unless `keys::blocking_keys` says that it blocks the whole
+    /// reload.
     fn apply(&self, state: &mut ReloadState, trigger: Trigger) -> anyhow::Result<RuleFiles> {
         let ReloadState { installation, restart, .. } = state;
         ensure!(

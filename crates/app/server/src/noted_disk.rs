@@ -1,4 +1,4 @@
-//! The installations to which the data directory has belonged.
+//! Keeps the note in the data directory that lists the installations to which the directory has belonged.
 
 use cluster::installation::DiskNote;
 use parking_lot::Mutex;
@@ -32,6 +32,7 @@ impl NotedDisk {
         self.note.lock().is_new
     }
 
+    /// Applies `edit` to the note, and writes the note if the file differs from it.
     pub fn change(&self, edit: impl FnOnce(&mut DiskNote)) {
         let mut note = self.note.lock();
         edit(&mut note);

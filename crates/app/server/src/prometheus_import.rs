@@ -135,6 +135,8 @@ impl PrometheusImport {
             .and_then(|found| Ok((found, self.retention()?)));
         let mut progress = self.progress.lock();
         let (found, retention) = found.inspect_err(|_| {
+            // Without a listing, everything before the switch counts as missing, unless an earlier import was
+            // complete.
             let unknown = (String::new(), TimeRange::new(i64::MIN, progress.switch_ns));
             *self.missing.lock() = Vec::from_iter((!progress.is_complete).then_some(unknown));
         })?;

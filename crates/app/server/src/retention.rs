@@ -1,9 +1,9 @@
 //! The retention that this process applies: the longest that any compactor has, including compactors that are
 //! down.
 //!
-//! This node's settings are never copied into the shared state. Each lookup combines its current limits with
-//! the other compactors' settings, so a reload cannot delete anything before the new settings have been
-//! compared with theirs.
+//! `State::others` holds only the other compactors' settings, never this node's. Each lookup combines this
+//! node's current limits with them, so a reload cannot delete anything before the new settings have been
+//! compared with those of the other compactors.
 
 mod differences;
 mod settings;
@@ -108,6 +108,8 @@ impl AgreedRetention {
         tokio::join!(biased; self.follow(expected, warnings), expected.run());
     }
 
+    /// Announces this node's settings and updates the state whenever they or the peers' settings change.
+    /// Raises a warning if a disagreement, or an unread record, lasts for `ROLLOUT_TIME`.
     async fn follow(&self, expected: &ExpectedMembers, warnings: &Warnings) {
         let Some(mut own) = self.own.get().cloned() else { return };
         let (mut peers, mut warn_at) = (expected.watch_peer_retention(), None::<Instant>);

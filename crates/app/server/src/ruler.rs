@@ -241,7 +241,8 @@ fn apply_files(ruler: &Ruler, LoadedFiles { groups, errors, unknown }: LoadedFil
     if !groups.is_empty() {
         tracing::info!(groups = groups.len(), "loaded the rule files");
     }
-    // In the other order, a group of a repaired file would count as removed for a moment.
+    // Set the groups before the unknown files. Otherwise a group of a repaired file would count as removed
+    // for a moment.
     ruler.set_groups(|key| key.source() == GroupSource::Files, groups);
     ruler.set_unknown_files(unknown);
     ruler.set_loaded(GroupSource::Files, true);

@@ -40,11 +40,14 @@ struct StoreReceiver {
 struct TargetRules {
     /// Rules of the newest scrape; `None` before the first one, and while the rules are unknown.
     current: Option<Intake>,
-    /// Rules of the scrape before it if they differ, with stale markers for the series of that scrape.
+    /// The rules of the previous scrape if they differ from `current`, with stale markers for the series of
+    /// that scrape.
     replaced: Option<(Intake, Batch)>,
 }
 
 impl StoreReceiver {
+    /// Applies the ingest rules to `batch` and stores it. If the rules have just changed, it also writes
+    /// stale markers for the series that only the old rules produced.
     async fn store(&self, batch: Batch) -> base::Result<()> {
         let limits = (self.limits)(batch.tenant());
         let (current, replaced) = {

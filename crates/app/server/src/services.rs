@@ -219,6 +219,8 @@ fn watch_health(
 ) -> Arc<HttpCluster> {
     let (alerts, setting) = (OperatorAlerts::new(core, tenancy, distributor), config.trefoil.health_alerts);
     let is_new = node.newness();
+    // Without a setting, health alerts are on in a new installation. In an older one the result is `None`, so
+    // that the operator is offered the choice.
     let choice: AlertChoice = Arc::new(move || match (setting, is_new()) {
         (None, Some(false)) => None,
         // The operator is not offered the choice until the installation's record is known.

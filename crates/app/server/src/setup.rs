@@ -284,6 +284,8 @@ impl Setup {
         Ok(secret)
     }
 
+    /// Returns the flags that the server needs to start with the configuration `text` from this working
+    /// directory.
     fn flags(&self, text: &str) -> Vec<String> {
         let found = Installation::find(ConfigSource { expand_env: true, ..ConfigSource::default() });
         let is_found = found.is_ok_and(|found| found.config_file() == Some(&self.file));

@@ -32,7 +32,7 @@ const PROGRESS_INTERVAL: Duration = Duration::from_secs(30);
 /// Interval at which other nodes learn which blocks are still missing.
 const PUBLISH_INTERVAL: Duration = Duration::from_secs(20);
 
-/// Where the blocks of a local storage go.
+/// The record in a local storage that says where its blocks are copied to.
 #[derive(Serialize, Deserialize)]
 struct Marker {
     /// Address of the object store.

@@ -88,6 +88,7 @@ pub async fn restore(
     if is_copy && !options.dry_run {
         mark_restored_copy(storage, state.installation()).await?;
     }
+    // A dry run over the blocks finds the tenants that will get some.
     let planned = state.restore_blocks(storage, true, &mut |_, _, _| {}).await?;
     let mut documents =
         DocumentRestore::new(state.documents(), state.newest_documents(), storage, options).await?;
@@ -137,7 +138,7 @@ pub async fn restore(
     Ok(report)
 }
 
-/// Checks the format version of the backup, and gives one to a storage that has none.
+/// Checks the format version of the backup, and sets the version of a storage that has none yet.
 async fn prepare_format(state: &State, storage: &Bucket, dry_run: bool) -> Result<()> {
     let scratch = Bucket::memory();
     copy_version(storage, &scratch, false).await?;

@@ -16,8 +16,13 @@ pub struct StorageMark {
     pub origin: Option<String>,
 }
 
-/// Whether restoring `state` turns `storage` into a copy of another installation, rather than adding to an installation with its own alerts
-/// or data. `is_whole` is true if all tenants are restored.
+/// Whether restoring `state` turns `storage` into a copy of another installation, rather than adding to an
+/// installation with its own alerts or data. `is_whole` is true if all tenants are restored.
+///
+/// A storage that has replaced the backup's installation is never a copy, and otherwise an empty or already
+/// marked storage always is. Any other storage must have a different installation id, and no rules or
+/// receivers of its own. If it has blocks, it becomes a copy only if a restore of all tenants brings rules or
+/// receivers.
 ///
 /// # Errors
 /// Errors of both buckets.

@@ -9,8 +9,8 @@ use std::sync::Arc;
 
 type Report = dyn Fn(&Tenant, Signal, TimeRange, &Completeness) -> Result<()> + Send + Sync;
 
-/// Makes `store` call `report` for each read. It is called before the read, because rows that arrive during the read may be missing from
-/// it. Its error fails the read.
+/// Wraps `store` so that it calls `report` before each read. A call after the read would overlook rows that
+/// were migrated during the read and may be missing from its result. If `report` fails, the read fails.
 pub fn report_missing_in(
     store: &mut Arc<dyn Select>,
     report: impl Fn(&Tenant, Signal, TimeRange, &Completeness) -> Result<()> + Send + Sync + 'static,

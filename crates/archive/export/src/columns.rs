@@ -1,4 +1,10 @@
 //! The rows of one row group, as values with Parquet's definition and repetition levels.
+//!
+//! Parquet stores nested data in flat leaf columns, with two numbers for each entry. The definition level
+//! counts the enclosing optional fields and lists that are present. The repetition level is 0 at the start of
+//! a row, and otherwise the depth of the list that begins its next item. For example, the map `{a="1",
+//! b="2"}` adds two entries to its key column: `a` with definition 1 and repetition 0, and `b` with 1 and 1.
+//! An empty map adds one entry with 0 and 0, and no value.
 
 use crate::schema::MAP_COLUMNS;
 use bytes::Bytes;
@@ -91,6 +97,7 @@ impl Column {
 struct Levels {
     definition: i16,
     repetition: i16,
+    /// Number of lists that enclose the position.
     lists: i16,
 }
 
@@ -101,6 +108,7 @@ pub struct Columns {
     pub held_bytes: usize,
     /// Bytes of all texts, including repeated ones.
     pub text_bytes: usize,
+    /// Index of the leaf column that receives the next value.
     next: usize,
     levels: Levels,
 }
@@ -119,6 +127,8 @@ impl Columns {
         self.next = 0;
     }
 
+    /// Adds the levels of one entry to the next leaf column, and returns that column so that the caller can
+    /// add the value.
     fn advance(&mut self, has_value: bool) -> &mut Column {
         let column = &mut self.leaves[self.next];
         column.definitions.push(if has_value { column.definition_max } else { self.levels.definition });
@@ -176,6 +186,7 @@ impl Columns {
             self.levels.repetition = self.levels.lists;
         }
         self.levels = outer;
+        // An empty list has not advanced, and still needs one entry in each of its columns.
         if self.next == first {
             self.nulls(leaves);
         }

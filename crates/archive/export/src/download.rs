@@ -92,6 +92,7 @@ impl Download {
     /// The export failed while this waited.
     pub fn file(mut self, delay: Duration) -> BoxFuture<'static, Result<BoxStream<'static, Result<Bytes>>>> {
         Box::pin(async move {
+            // After a timeout the stream simply begins without a first chunk.
             let first = timeout(delay, self.next()).await.unwrap_or(Ok(None))?;
             let rest = stream::try_unfold(self, |mut download| async move {
                 Ok(download.next().await?.map(|bytes| (bytes, download)))
@@ -104,6 +105,7 @@ impl Download {
     pub fn frames(self) -> BoxStream<'static, Result<Bytes>> {
         let next = |download: Option<Self>| async move {
             let Some(mut download) = download else { return Ok(None) };
+            // After a timeout, send a frame without content, which only reports the progress.
             let chunk = timeout(FRAME_INTERVAL, download.next()).await.unwrap_or(Ok(Some(Bytes::new())));
             let (done, error) = (matches!(chunk, Ok(None)), chunk.as_ref().err().map(Error::to_string));
             let (rows, permille) = (download.progress.rows(), download.progress.permille());

@@ -1,5 +1,12 @@
-//! Reads the rows of an export window by window. If a selection exceeds its memory, fails or stays open too long, a new selection resumes
-//! from there.
+//! Reads the rows of an export window by window. If a selection exceeds its memory, fails or stays open too
+//! long, a new selection resumes from there.
+//!
+//! - `read` cuts the time range into windows of 1 hour, or 6 hours for samples. After an empty window, the
+//!   next is twice as long.
+//! - `read_window` plans the selections of a window, and divides the window if planning exceeds a limit.
+//! - `read_part` reads one selection as a stack of `Piece`s. It divides a piece that exceeds a limit, and
+//!   retries one that expired or found the store unavailable.
+//! - `attempt` reads one piece, and passes its runs to the output in batches.
 
 use crate::output::{Encoder, Output};
 use crate::piece::{Piece, divide_range};
@@ -30,7 +37,8 @@ const JOB_BYTES: u64 = 1 << 20;
 
 /// Memory limit for a selection that can still be split cheaply. Merging and encoding copy its rows.
 const DIVISIBLE_BYTES_MAX: u64 = 128 << 20;
-/// A selection with at least this many shards gets all available memory.
+/// A piece that is already one of at least this many shards gets three quarters of the free memory, without
+/// `DIVISIBLE_BYTES_MAX`.
 const MANY_SHARDS: u64 = 64;
 
 const TOO_LARGE: Refusal = Refusal {
@@ -55,6 +63,7 @@ struct Part<'a> {
 }
 
 impl Part<'_> {
+    /// Whether no earlier selection of the window matches the stream of `run`.
     fn owns(&self, run: &Run) -> bool {
         let matches = |matcher: &Matcher| matcher.matches_labels(run.stream.labels.as_ref());
         !self.overlapping.iter().any(|earlier| earlier.matchers.iter().all(matches))
@@ -191,6 +200,8 @@ impl Reader<'_, '_> {
                 job_bytes = 0;
                 let mut written =
                     std::pin::pin!(self.output.add(std::mem::take(&mut job), part.encoder.clone()));
+                // A slow sink must not keep the selection open. At the deadline, close the selection and then
+                // finish the write.
                 let Ok(result) = tokio::time::timeout_at(deadline, &mut written).await else {
                     drop(runs);
                     return written.await.map(|()| Attempt::Expired);

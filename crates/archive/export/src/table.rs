@@ -76,6 +76,8 @@ impl Table {
         }
         base::pool::check_cancelled()?;
         self.write_group().map_err(failed)?;
+        // The footer grows with each column chunk. Encoded bytes that nobody has taken yet also count, beyond
+        // the one group that `GROUP_COPIES` covers.
         let chunks = (self.writer.flushed_row_groups().len() * self.columns.leaves.len()) as u64;
         let excess_bytes = self.writer.inner().len().saturating_sub(self.group_bytes) as u64;
         self.lease

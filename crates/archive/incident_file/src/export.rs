@@ -1,4 +1,10 @@
-//! Collects what belongs to an incident.
+//! Collects the data of an incident into an `IncidentFile`.
+//!
+//! `export` copies, in this order: the log lines and samples of the chosen services (`copy_streams`), the
+//! history of their alerts (`copy_history`), every trace in which they have a span (`copy_traces`), and the
+//! log lines of other services for a sample of the failed traces (`copy_lines_of_failed_traces`). It then
+//! adds the alerts that fired, and the dashboards that name these services or their metrics. Selectors may
+//! overlap, so a stream is skipped if an earlier selector has matched it.
 
 mod alerts;
 mod blocks;
@@ -63,7 +69,7 @@ pub struct Export {
     /// Selectors for further log streams and series, which are included although they do not belong to the services.
     pub more_lines: Vec<Vec<Matcher>>,
     pub more_series: Vec<Vec<Matcher>>,
-    /// Dashboards of the tenant, and their folders, each with the name of the folder above it.
+    /// Dashboards and folders of the tenant, each with the name of its parent folder.
     pub documents: Vec<(Document, Option<String>)>,
     /// Whether all these dashboards are included. Otherwise only the dashboards that name a chosen service or one of its metrics
     /// are.
@@ -79,10 +85,10 @@ pub struct Export {
     pub memory: ByteBudget,
 }
 
-/// Makes the file. The lease counts the memory of its blocks.
+/// Builds the file. The returned lease accounts for the memory of its blocks.
 ///
 /// # Errors
-/// Errors of the stores; [`base::ErrorKind::Limit`] if the file is too large, also for the memory.
+/// Errors of the stores; [`base::ErrorKind::Limit`] if the file exceeds its size limit or the memory budget.
 pub fn export(export: Export) -> BoxFuture<'static, Result<(IncidentFile, Lease)>> {
     Box::pin(async move {
         let mut collector = Collector {
@@ -249,6 +255,8 @@ impl Collector {
         }
         let filter = trace_id::lines_of_traces(&ids)?;
         let with_id = vec![Matcher::any_of(trace_id::OTLP_LABEL, filter.ids.iter().map(String::as_str))?];
+        // The first part finds the streams that have a trace id as a label. The second searches the lines of
+        // all other streams.
         let parts = [(with_id, Vec::new()), (Vec::new(), vec![Predicate::Record(Arc::new(filter))])];
         let (mut copied, mut count) = (self.selectors(Signal::Line)?, 0);
         for (mut matchers, predicates) in parts {

@@ -67,6 +67,8 @@ pub fn pin_of(alert: &AlertMessage, rule_link: &str, window_ms: i64) -> Pin {
     let ids = words.filter(|word| word.len() == 32 && trace_id::is_id(word));
     subjects.trace_ids.extend(ids.take(CITED_TRACES_MAX).map(str::to_owned));
     let from_ms = parameter(link, "from").and_then(|text| text.parse().ok()).unwrap_or(fired_ms);
+    // Begin where the link begins, but at most `LINK_LEAD_MS_MAX` before the alert. The window is always
+    // covered.
     let start_ms = from_ms.max(fired_ms - LINK_LEAD_MS_MAX).min(fired_ms - window_ms);
     let policy = alert.provenance.as_ref().map_or_else(Policy::unrestricted, |rule| rule.policy.clone());
     Pin {

@@ -1,5 +1,10 @@
-//! Pins one of several services that share a name. A plain name in a pin means every service with that name, so a specific service is
-//! stored as stream selectors instead. Nodes of every release can read those.
+//! Pins one of several services that share a name. A plain name in a pin means every service with that name,
+//! so a specific service is stored as stream selectors instead. Nodes of every release can read those.
+//!
+//! For example, to pin `api (staging)`, `streams_of` lists the location labels of all streams named `api`.
+//! `selectors` divides these streams into those that may belong to staging and the others, and builds
+//! selectors for the first group. The plain name stays if all streams are in that group, or if the selectors
+//! do not fit into the pin.
 
 use crate::pin::{Pin, SUBJECTS_MAX, Subjects};
 use crate::selections::{is_visible, name_matcher, named_streams};
@@ -32,6 +37,7 @@ impl PinService {
         let streams = self.streams_of(tenant, pin, &names).await?;
         let mut added = Subjects::default();
         for text in pin.subjects.services.clone() {
+            // Treat the text as a display name only if no stream has the whole text as its service name.
             let name = split_display_name(&text)
                 .filter(|_| !streams.contains_key(&text))
                 .map_or(&*text, |(name, _)| name);

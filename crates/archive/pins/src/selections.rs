@@ -72,6 +72,7 @@ fn compile_up_to(pin: &Pin, selections_max: usize) -> Result<PerSignal<PinnedRow
     Ok(rows)
 }
 
+/// Whether the pin's access policy shows `value` of `label` unmasked.
 pub fn is_visible(pin: &Pin, label: &str, value: &str) -> bool {
     pin.policy.hidden().mask_value(label, value) == value
 }
@@ -185,6 +186,8 @@ fn add_query(signal: Signal, query: &str, selectors: &mut Vec<Selector>) -> Resu
     Ok(())
 }
 
+/// Adds one selector for each span filter in the first stage of `pipeline`. A pipeline that begins otherwise
+/// selects all spans.
 fn add_spans(pipeline: &Pipeline, selectors: &mut Vec<Selector>) {
     let Some(Stage::Spansets(first)) = pipeline.stages.first() else {
         return selectors.push((Signal::Span, Vec::new()));

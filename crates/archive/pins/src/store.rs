@@ -1,5 +1,5 @@
-//! Stores each tenant's pins in a collection named after the tenant. Pins stay parsed in memory, so the cost of a change is that of one
-//! pin.
+//! Stores each tenant's pins in a collection named after the tenant. Pins stay parsed in memory, so a change
+//! encodes only the changed pin.
 
 use crate::pin::Pin;
 use crate::selections::compile_stored;
@@ -169,6 +169,7 @@ impl PinStore {
         self.documents.change(tenant.as_str(), |turn| self.try_change(turn, &open, now_ms, decide)).await
     }
 
+    /// Makes one attempt of `change`. Returns `None` if another attempt is needed.
     async fn try_change(
         &self,
         turn: Turn<'_>,

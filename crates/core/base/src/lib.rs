@@ -1,7 +1,6 @@
-//! Building blocks that know nothing of logs, metrics or traces: errors, a clock that tests can set, byte
-//! budgets, shared limits, memory and disks of the host, a pool of compute threads, units and bytes with
-//! their text forms, backoff, files that are replaced or read again as a whole, the metrics and warnings
-//! that the process reports about itself, and the calls that differ between operating systems.
+//! Building blocks that are independent of logs, metrics and traces. They include errors, a clock that tests
+//! can set, memory budgets, shared limits, a pool of compute threads, units, backoff, atomic file
+//! replacement, the process's own metrics and warnings, and the calls that differ between operating systems.
 
 #![deny(missing_docs)]
 

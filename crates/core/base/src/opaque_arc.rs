@@ -8,8 +8,8 @@ use std::sync::Arc;
 /// An [`Arc`] that hides the fields of `T` from the compiler's checks.
 ///
 /// For each future, the compiler proves again that every type that the future can reach is `Send`, and each
-/// crate compiles the code that drops these types. A trait object ends both walks. An access costs an
-/// indirect call, so this is for components that many futures hold, and not for data in loops over rows.
+/// crate compiles the code that drops these types. Neither step looks inside a trait object. An access costs
+/// an indirect call, so use this for components that many futures hold, and not for data in loops over rows.
 pub struct OpaqueArc<T>(Arc<dyn Borrow<T> + Send + Sync>);
 
 impl<T: Send + Sync + 'static> OpaqueArc<T> {

@@ -1,4 +1,5 @@
-//! The kinds of secrets that Trefoil issues. Each has a prefix, by which `redact` and other scanners find it in any text.
+//! The kinds of secrets that Trefoil issues. Each has a prefix, by which `redact` and other scanners find it
+//! in any text.
 
 /// Number of random bytes in a secret.
 pub const RANDOM_BYTES: usize = 32;

@@ -3,8 +3,12 @@
 //! Below the limit, every request for more items is granted. Beyond it, there is a reserve of a fifth of the limit, so that one runaway
 //! holder does not block all others. Only holders with less than a tenth of the limit may use the reserve.
 //!
-//! A holder has up to two owners. For example, the owners of one metric of one service are the metric's name and the service. No owner gets
-//! more than half of the reserve, so there is room for other owners even if all of one owner's holders run away.
+//! A holder has up to two owners. For example, the owners of one metric of one service are the metric's name
+//! and the service. No owner gets more than half of the reserve, so there is room for other owners even if
+//! all of one owner's holders run away.
+//!
+//! With a limit of 1,000, the total can reach 1,200. Above 1,000, only holders with fewer than 100 items get
+//! more, and each owner gets at most 100 more.
 
 use hashbrown::HashMap;
 

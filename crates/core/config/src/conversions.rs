@@ -1,4 +1,5 @@
-//! Large sections from and to trees. These functions are not generic, so other crates do not compile the code of all keys again.
+//! Converts large sections from and to YAML trees. These functions are not generic, so the serde code for
+//! these sections is compiled only in this crate.
 
 use crate::alerting::{AlertmanagerTargetConfig, RelabelConfig};
 use crate::scrape::{GlobalConfig, RemoteWriteConfig, ScrapeConfig};

@@ -3,8 +3,8 @@
 use crate::{Config, Limits, MemoryPlan};
 use base::unit::ByteSize;
 
-/// With several tenants, each one's defaults come from this fraction of the memory. One tenant with its reserve of a fifth then leaves
-/// more than half to the others.
+/// With several tenants, the defaults are derived from the head memory divided by this number. Even a tenant
+/// that also uses its reserve of 20% then leaves more than half of the memory to the others.
 const TENANT_SHARE_DIVISOR: u64 = 3;
 
 /// Span metrics get at most this fraction of a tenant's series, so that its other metrics fit beside them.
@@ -39,7 +39,8 @@ struct Formula {
     set: fn(&mut Limits, u64),
 }
 
-/// The limit on span metrics depends on that on all series, and a burst on its rate, so they come after these.
+/// The order matters. The limit on span metrics depends on the limit on all series, and each burst size
+/// depends on its rate, so the dependent limit comes second.
 const FORMULAS: [Formula; 7] = [
     Formula {
         name: "max_global_series_per_user",
@@ -95,8 +96,8 @@ const FORMULAS: [Formula; 7] = [
 ];
 
 impl Config {
-    /// Raises the limits that grow with the memory to what a process with `available_bytes` can hold for its only tenant, and returns
-    /// them. It leaves out those for whose name `is_set` is true.
+    /// Raises the memory-dependent limits to what a process with `available_bytes` can hold for a single
+    /// tenant, and returns them. Limits for whose name `is_set` is true are skipped.
     pub fn derive_limits(
         &mut self,
         available_bytes: u64,
@@ -121,7 +122,7 @@ fn derive(limits: &mut Limits, tenant_mib: u64, is_set: &dyn Fn(&str) -> bool) -
     FORMULAS.iter().filter(|formula| !is_set(formula.name)).map(derive).collect()
 }
 
-/// A burst of at most `value` that lasts no longer than two seconds, also at a lower rate that the operator has set.
+/// Caps the burst size `value` at two seconds of `rate`, which matters if the operator has set a lower rate.
 fn burst(value: u64, rate: u64) -> u64 {
     value.min(rate.saturating_mul(2))
 }

@@ -1,4 +1,5 @@
-//! Headers and parameters of requests, as operators see them: their values can be keys of any kind.
+//! Masks request headers and parameters when settings are shown to operators, because any of their values can
+//! be a credential.
 
 use crate::Secret;
 use serde::Serializer;

@@ -1,4 +1,5 @@
-//! A tree of settings that remembers which keys were taken, so that a translation cannot drop one in silence.
+//! A tree of settings that tracks which keys were read (taken), so that code that translates another
+//! program's configuration cannot silently drop a key.
 //!
 //! Reading never fails. A value of the wrong type, a rejected key and a key that nobody took are all reported together at the end, by
 //! [`Keys::findings`] or [`Keys::finish`] of the root. Clones and sections share their state with the root.
@@ -84,7 +85,8 @@ impl Keys {
         section
     }
 
-    /// Opens the list `key`, and returns its items. A single value counts as a list of one, as a block that stands once in Alloy.
+    /// Opens the list `key`, and returns its items. A single value counts as a list of one item, like a block
+    /// that appears only once in an Alloy configuration.
     pub fn items(&self, key: &str) -> Vec<Self> {
         let list = self.child(key);
         match list.peek() {
@@ -104,13 +106,15 @@ impl Keys {
         self.0.value.clone()
     }
 
-    /// Takes the keys of this section that nobody has taken or opened, under the same condition as [`Keys::take_all`].
+    /// Takes the keys of this section that nobody has taken or opened. The caller must reject any unknown
+    /// keys in them.
     pub fn take_rest(&self) -> Map<String, Value> {
         let rest = self.open_section().iter().filter(|(_, child)| child.is_untouched());
         rest.map(|(key, child)| (key.clone(), child.take_all())).collect()
     }
 
-    /// Takes the value at `key`, under the same condition as [`Keys::take_all`]; `None` if it is absent or null.
+    /// Takes the value at `key`; `None` if it is absent or null. The caller must reject any unknown keys in
+    /// it.
     pub fn take(&self, key: &str) -> Option<Value> {
         Some(self.child(key).take_all()).filter(|value| !value.is_null())
     }
@@ -130,7 +134,7 @@ impl Keys {
         self.read(key).unwrap_or_default()
     }
 
-    /// Takes the truth value at `key`.
+    /// Takes the boolean at `key`.
     pub fn flag(&self, key: &str) -> Option<bool> {
         self.read(key)
     }

@@ -1,6 +1,7 @@
 //! Settings that refer to this host: its files and its cloud profiles. Only operators may set them.
 //!
-//! The reader of YAML knows the type by its name, so [`crate::yaml::Tree::remove_local_values`] finds every field that has it.
+//! The YAML deserializer recognises `LocalPath` by its serde name, so
+//! [`crate::yaml::Tree::remove_local_values`] finds every field of that type.
 
 use serde::{Deserialize, Serialize, Serializer};
 use std::fmt;

@@ -1,4 +1,5 @@
-//! Texts of settings without the secrets that their types cannot know of: a URL may have a password, and a label may set a parameter.
+//! Masks secrets in settings whose type is a plain string. For example, a URL may contain a password, and a
+//! `__param_` label may set a secret URL parameter.
 
 use serde::Serializer;
 use std::collections::BTreeMap;
@@ -71,8 +72,9 @@ fn is_encoded_secret(value: &str) -> bool {
     decoded != value && base::masked::url(&decoded) != decoded
 }
 
-/// Replaces the credentials that [`base::masked::urls`] leaves: a token in the place of the user, and a password with signs that should
-/// have been encoded.
+/// Masks the credentials that [`base::masked::urls`] misses: a token used as the user name
+/// (`https://token@host`), and a password with characters that should have been percent-encoded
+/// (`https://me:a/b@host`).
 fn without_credentials(text: &str) -> String {
     let mut parts = text.split("://");
     let mut masked = parts.next().unwrap_or_default().to_owned();
@@ -83,6 +85,8 @@ fn without_credentials(text: &str) -> String {
         let is_port = |port: &str| port.bytes().all(|byte| byte.is_ascii_digit());
         let secret = match (authority.rfind('@'), authority.split_once(':')) {
             (Some(at), _) => (!authority[..at].contains(':')).then_some(0..at),
+            // An unencoded `/`, `?` or `#` in a password ends `authority` before the `@`. This shows as a
+            // colon that belongs to neither a port nor an IPv6 address.
             (None, Some((user, rest))) if !user.starts_with('[') && !is_port(rest) => {
                 url.rfind('@').map(|at| user.len() + 1..at)
             }

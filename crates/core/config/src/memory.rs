@@ -17,9 +17,9 @@ const CACHE_BYTES_MAX: u64 = 256 << 20;
 pub struct MemoryPlan {
     /// Rows that are in no block yet.
     pub head_bytes: u64,
-    /// Lines or spans of a tenant that are written to a block.
+    /// Size at which a tenant's unflushed log lines or spans are written to a block.
     pub flush_bytes: u64,
-    /// Samples of a tenant that are written to a block.
+    /// Size at which a tenant's unflushed samples are written to a block.
     pub sample_flush_bytes: u64,
     /// Pushes in progress.
     pub push_bytes: u64,
@@ -55,7 +55,8 @@ impl Config {
 }
 
 impl MemoryPlan {
-    /// Takes the sizes that `config` sets, and shares of the total for the others. Without a setting, that is `detected_bytes`.
+    /// Uses the sizes that `config` sets, and derives the others as shares of the total memory. The total is
+    /// `trefoil.memory_limit`, or `detected_bytes` if that is not set.
     pub(crate) fn new(config: &Config, detected_bytes: u64) -> Self {
         let or_default = |bytes: u64, default_bytes: u64| if bytes == 0 { default_bytes } else { bytes };
         let available_bytes = or_default(config.trefoil.memory_limit.0, detected_bytes);

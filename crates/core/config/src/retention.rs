@@ -1,4 +1,5 @@
-//! The key `retention`, which stands for the switch, the periods and the sizes that Loki, Mimir and Tempo have in several sections.
+//! The `retention` key. It combines the settings that Loki, Mimir and Tempo spread over several sections:
+//! whether retention is enabled, its periods and its size limits.
 
 use base::Error;
 use base::unit::{ByteSize, DAY_NS, Period};
@@ -16,7 +17,8 @@ const FREE_SPACE_KEY: &str = "free_space";
 const FOREVER: &str = "forever";
 const SEPARATOR: &str = " or ";
 
-/// Shortest age. `6m` is six minutes, and somebody who means months would lose all data.
+/// Minimum age. It catches `6m` written for six months, which means six minutes and would delete almost all
+/// data.
 const AGE_MIN: Period = Period(DAY_NS);
 
 /// The limits of one signal. Data is deleted when it is beyond either; 0 is no limit.
@@ -28,7 +30,7 @@ pub struct RetentionLimit {
     pub size: ByteSize,
 }
 
-/// The value of `retention`. The default says nothing.
+/// The value of `retention`. The default value means that the key is not set.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Retention {
     default: Option<RetentionLimit>,
@@ -98,7 +100,8 @@ fn text_of(value: &Value) -> Option<String> {
     }
 }
 
-/// A size with a unit that ends with `B`. `6M` may be meant as months, and `30` as days.
+/// Parses a size, whose unit must end with `B`. Without that rule `6M` and `30` would be sizes, although they
+/// may be meant as months and days.
 fn size_of(text: &str) -> Option<ByteSize> {
     text.parse().ok().filter(|_| text.ends_with(['B', 'b']))
 }

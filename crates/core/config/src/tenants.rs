@@ -1,5 +1,6 @@
-//! The tenant of a request, as far as the settings decide it. Other crates ask here instead of reading `auth_enabled`, which
-//! alone does not tell whether a server has several tenants: `auth::Tenancy` knows that.
+//! Determines from the settings how a request names its tenant. Other crates use these methods instead of
+//! reading `auth_enabled`, which alone does not tell whether a server has several tenants: `auth::Tenancy`
+//! knows that.
 
 use crate::Config;
 
@@ -30,7 +31,8 @@ impl Config {
         !self.auth_enabled
     }
 
-    /// Whether the UI shows a form to sign in, if only with a token. The passwords of `basic_auth_users` need the browser's own dialog.
+    /// Whether the UI shows a sign-in form, even one that only asks for a token. The passwords of
+    /// `basic_auth_users` need the browser's own dialog instead.
     pub fn has_sign_in_form(&self) -> bool {
         let settings = &self.trefoil;
         settings.sign_in.is_enabled() || settings.require_token && settings.basic_auth_users.is_empty()

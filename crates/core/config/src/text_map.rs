@@ -3,7 +3,7 @@
 use serde::{Deserialize, Deserializer, Serialize};
 use std::collections::BTreeMap;
 
-/// Texts by name. One without a value is empty.
+/// A map from names to strings. A name without a value is read as an empty string.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 #[serde(transparent)]
 pub struct TextMap(pub BTreeMap<String, String>);

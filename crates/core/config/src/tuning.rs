@@ -1,4 +1,5 @@
-//! Values that no key sets. They stand here, not in the crates that read them, because tests change them.
+//! Internal parameters that have no configuration key. They are defined here, and not in the crates that read
+//! them, because tests change them.
 
 use base::unit::{ByteSize, Period};
 
@@ -14,7 +15,7 @@ pub struct Tuning {
     pub append_timeout: Period,
     /// Maximum size of text and metadata in a block, before compression.
     pub block_bytes: ByteSize,
-    /// Uncompressed size of the text in blocks from which it is worth letting another querier count the rows.
+    /// Amount of uncompressed text in blocks above which it pays to let another querier count the rows.
     pub count_piece: ByteSize,
     /// Interval between checks of a store for background work.
     pub tick: Period,

@@ -1,8 +1,9 @@
 //! YAML whose scalars get the type that is declared for them.
 //!
-//! YAML itself takes `1.10` for a number and `no` for a truth value, also where a label or a password is meant. So [`parse`] keeps a
-//! scalar as it was written, unless JSON writes its value in the same way. [`read`] knows the declaration: a declared text is the one
-//! that was written, and texts become numbers or truth values where those are declared.
+//! Plain YAML reads `1.10` as a number and `no` as a boolean, even where a label or a password is meant. So
+//! [`parse`] keeps a scalar as the string that was written, unless JSON would write its value in the same
+//! way, as for `10` or `true`. [`read`] then applies the declared type: a string field gets exactly what was
+//! written, and a number or boolean field parses the string.
 //!
 //! All YAML passes through one [`Tree`], so that the parser is compiled once, and each declared type for one deserializer and one
 //! serializer. There are two ways to read a type:
@@ -39,7 +40,7 @@ pub fn parse(text: &str) -> Result<Value, Error> {
     Ok(parse_tree(text)?.to_value())
 }
 
-/// Parses a document as Helm does: of a key that is repeated, the last value counts.
+/// Parses a document as Helm does: if a key is repeated, its last value counts.
 ///
 /// # Errors
 /// The errors of [`parse`].
@@ -95,7 +96,8 @@ pub fn write(settings: &dyn ToTree) -> base::Result<String> {
     settings.to_tree()?.to_yaml()
 }
 
-/// A large type whose serialization is compiled once, beside its implementation of this trait, and not in each crate that writes it.
+/// Serialization for large types. It is compiled once, in the crate that implements this trait, and not in
+/// each crate that writes the type.
 pub trait ToTree {
     /// Calls [`Tree::of`].
     ///

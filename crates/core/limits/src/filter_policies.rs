@@ -26,8 +26,9 @@ enum Field {
     Name,
     Kind,
     Status,
-    /// An attribute of the span, given by the labels that can store it. A value in any label but the first counts as an empty
-    /// string.
+    /// An attribute of the span, given by the labels that can store it. An exact match has one label. A
+    /// regular expression has one label for each type, with the string type first, and sees the values of the
+    /// other types as empty.
     Span(Vec<String>),
     /// An attribute of the resource, given by its labels as for `Span`.
     Resource(Vec<String>),
@@ -65,6 +66,10 @@ impl FilterPolicies {
     }
 
     /// Whether a span passes the filter, given the `labels` of its stream and the `metadata` of its row.
+    ///
+    /// A span that matches any `exclude` policy fails. Otherwise it passes if it matches any `include_any`
+    /// policy, or if there are `include` policies and it matches all of them. Without policies of either kind
+    /// it passes too.
     pub fn accepts(&self, labels: LabelsRef<'_>, span: &SpanHead<'_>, metadata: LabelsRef<'_>) -> bool {
         let matches = |all: &Vec<Condition>| all.iter().all(|one| one.holds(labels, span, metadata));
         let is_included = || {

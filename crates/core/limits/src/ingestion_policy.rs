@@ -84,6 +84,8 @@ impl IngestionPolicies {
         if !Self::apply_to(signal) {
             return Ok(policies);
         }
+        // Rank the selectors by descending priority, then by policy name. A default selector is skipped if
+        // the tenant has the same selector for the same policy.
         let mut ranked = Vec::new();
         for (name, selectors) in &limits.policy_stream_mapping {
             ranked.extend(selectors.iter().map(|one| (Reverse(one.priority), name, &one.selector)));
@@ -101,8 +103,9 @@ impl IngestionPolicies {
         Ok(policies)
     }
 
-    /// Assigns all streams to the policy `name`, which a sender has chosen. `None` if `limits` do not name it, so that senders cannot
-    /// invent policies without limits, or values of the label `policy` in metrics.
+    /// Assigns all streams to the policy `name`, which a sender has chosen. Returns `None` if `limits` do not
+    /// mention that policy. Senders could otherwise invent policies that have no limits, and add arbitrary
+    /// values to the label `policy` in metrics.
     pub fn named(name: &str, limits: &Limits) -> Option<Self> {
         let is_known = limits.policy_stream_mapping.contains_key(name)
             || limits.default_policy_stream_mappings.contains_key(name)

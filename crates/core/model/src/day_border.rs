@@ -22,6 +22,7 @@ pub fn is_start(ts_ns: i64) -> bool {
 }
 
 /// A quick test without division: if it returns false, neither time satisfies [`is_start`] or [`is_end`].
+/// Midnight is a multiple of 4 ns, while the times 1 ns before it and 2 ns after it are not.
 #[inline]
 pub fn may_be_cut(first_ns: i64, last_ns: i64) -> bool {
     (first_ns | last_ns) & 3 != 0

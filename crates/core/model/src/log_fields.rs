@@ -23,6 +23,7 @@ const ALL: Readers = SERVER.and(AGENT);
 const SERVER: Readers = DOCUMENTS.and(POINTS).and(LINES);
 
 impl Readers {
+    /// Returns the union of both sets.
     const fn and(self, other: Self) -> Self {
         Self(self.0 | other.0)
     }

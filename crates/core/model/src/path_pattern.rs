@@ -11,6 +11,8 @@ use std::path::{Component, Path, PathBuf};
 /// # Errors
 /// [`base::ErrorKind::Invalid`] for a malformed pattern, and for a path without wildcards that does not exist.
 pub fn matching_files(pattern: &str) -> Result<Vec<PathBuf>> {
+    // Expand one component at a time. `paths` holds all matches of the components so far, and the empty path
+    // stands for the current directory.
     let mut paths = vec![PathBuf::new()];
     for component in Path::new(pattern).components() {
         let name = component.as_os_str().to_string_lossy();

@@ -1,4 +1,9 @@
 //! Rows of a run as a store returns them: complete, or reduced as a [`crate::Reduction`] allows.
+//!
+//! Reduced rows are dictionary-encoded. For example, the log lines `a`, `b`, `a` can be returned as the two
+//! bodies `a` and `b` with `contents` of `[0, 1, 0]`. With a time grid, equal rows in one cell can also be
+//! merged into one row with a count. `RunRows` holds any representation, and `RowsRef` reads plain and
+//! reduced rows through one interface.
 
 mod codec;
 mod encoded;
@@ -232,7 +237,9 @@ impl ReducedRows {
         }
     }
 
-    /// Concatenates the rows in `inputs`. No input may have numbers as bodies.
+    /// Concatenates the rows in `inputs`. No input may have numbers as bodies. The contents of each input are
+    /// appended without deduplication, so its content positions are shifted by the number of contents before
+    /// it.
     fn concat(inputs: &[RowsRef<'_>]) -> Self {
         let shares_contents = inputs.iter().any(|rows| !rows.contents.is_empty());
         let has_counts = inputs.iter().any(|rows| !rows.counts.is_empty());

@@ -45,9 +45,9 @@ pub trait Select: Send + Sync {
     /// Returns statistics of the streams that match `query`, without reading rows.
     fn streams(&self, query: StreamQuery) -> BoxFuture<'_, Result<Vec<StreamStats>>>;
 
-    /// Returns the rows that match `selection`, without the rows that `deletions` remove, as far as the store
-    /// knows when rows were received. The selection must be [`Selection::complete`] unless every deletion has
-    /// a [`Deletion::id`].
+    /// Returns the rows that match `selection`, without the rows that `deletions` remove.
+    /// [`Deletion::received_until_ns`] applies only as far as the store knows when rows were received. The
+    /// selection must be [`Selection::complete`] unless every deletion has a [`Deletion::id`].
     fn select_remaining(&self, selection: Selection, deletions: Deletions) -> RunStream {
         let projection = selection.projection;
         let remaining = move |run: Run| {

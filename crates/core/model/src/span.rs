@@ -241,7 +241,7 @@ impl Origin {
     }
 }
 
-/// Key indexes list spans that last longer than this under the times at which they are running. This value is
+/// Key indexes list a span that lasts longer than this under the times at which it is running. This value is
 /// part of the index format.
 pub const LONG_SPAN_NS: i64 = 5 * base::unit::MINUTE_NS;
 

@@ -289,7 +289,8 @@ impl<'a> SpanRef<'a> {
         self.columns.forms.get(self.row()).map_or(0, |form| form.status)
     }
 
-    /// Events, links and so on; `None` if the span has none. Times of events count from the start of the span.
+    /// Events, links and so on; `None` if the details column has no entry for the span. A span without
+    /// details may also have an empty entry. Times of events count from the start of the span.
     pub fn details(self) -> Option<&'a SpanDetails> {
         self.columns.details.get(self.row())
     }

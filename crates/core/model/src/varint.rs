@@ -77,7 +77,8 @@ fn take_long(input: &mut &[u8]) -> Option<u64> {
     take_word(input).or_else(|| take_two_words(input)).or_else(|| take_bytewise(input))
 }
 
-/// Reads an integer of more than eight bytes.
+/// Reads an integer of nine or ten bytes: eight bytes with continuation bits, followed by the highest eight
+/// bits of the value in one or two bytes. Returns `None` for any other input.
 #[inline]
 fn take_two_words(input: &mut &[u8]) -> Option<u64> {
     let (word, rest) = input.split_first_chunk::<8>()?;

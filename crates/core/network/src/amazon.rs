@@ -1,4 +1,8 @@
 //! AWS credentials and Signature Version 4.
+//!
+//! `AmazonIdentity::source` takes the first credentials that it finds: the keys in the settings, then a
+//! profile in the AWS CLI's files, then the chain of `search`. If the settings or the profile name a role,
+//! `AmazonIdentity::credential` exchanges these credentials for the role's at STS, and caches the result.
 
 mod metadata;
 mod profile;
@@ -110,6 +114,8 @@ impl AmazonIdentity {
 
     async fn credential(&self, region: &str) -> Result<Arc<AwsCredential>> {
         let config = &self.config;
+        // Keys in the settings take precedence over any profile. Keys in the environment take precedence
+        // unless the settings name a profile.
         let profile = match config.access_key.is_empty() {
             true if !config.profile.is_empty() || variable("AWS_ACCESS_KEY_ID").is_empty() => {
                 Profile::read(&config.profile)?

@@ -1,4 +1,12 @@
 //! Creates and caches the `reqwest` clients behind all requests. These clients add no credentials.
+//!
+//! A `reqwest` client has one resolver and one redirect policy, so a connector keeps one client for each
+//! `Purpose`. Two settings need extra work:
+//!
+//! - With `server_name`, `request_for` puts that name into the URL so that it is sent in SNI. The real host
+//!   moves to the `Host` header, and `Resolver` resolves the name to the real host's addresses.
+//! - With an active firewall, `Resolver` returns only allowed addresses, and `execute` follows redirects
+//!   itself, so that it can check each URL and its proxy.
 
 use crate::firewall::{Firewall, refusal_in};
 use crate::proxy::Proxies;
@@ -26,7 +34,7 @@ const CLIENTS_MAX: usize = 10_000;
 /// Maximum number of headers in an HTTP/1 response. The library's default is 100, which pages with many cookies exceed.
 pub const HEADERS_MAX: usize = 1000;
 
-/// Makes clients with common options, and new ones when a certificate has changed.
+/// Creates clients with common options, and creates them again when a certificate file has changed.
 pub struct Connector {
     options: ClientOptions,
     timeout: Option<Duration>,

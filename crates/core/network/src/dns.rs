@@ -245,6 +245,7 @@ async fn ask_udp(server: SocketAddr, query: &[u8]) -> std::io::Result<Vec<u8>> {
     let mut answer = vec![0; usize::from(UDP_ANSWER_BYTES_MAX)];
     loop {
         let length = socket.recv(&mut answer).await?;
+        // Skip packets whose first two bytes, the query ID, do not match.
         if answer.get(..2) == query.get(..2) {
             answer.truncate(length);
             return Ok(answer);

@@ -9,7 +9,7 @@ use std::fmt;
 use std::time::{Duration, Instant};
 use tokio::sync::Mutex;
 
-/// A value is replaced this long before it expires.
+/// A value is replaced this long before it expires, but not before half of its lifetime has passed.
 const MARGIN: Duration = Duration::from_secs(300);
 /// Lifetime of a token whose server does not state one.
 const VALIDITY: Duration = Duration::from_secs(300);

@@ -18,7 +18,9 @@ pub struct Proxies {
     exceptions: Option<Vec<Exception>>,
 }
 
-/// An entry of `no_proxy`.
+/// An entry of `no_proxy`. `example.com` matches that host and its subdomains, while `.example.com` and
+/// `*.example.com` match only the subdomains. An entry can also be `*`, an IP address or a network. Hosts and
+/// addresses may have a port.
 #[derive(Clone)]
 struct Exception {
     hosts: Hosts,
@@ -136,6 +138,8 @@ impl Exception {
             return Some(Self { hosts: Hosts::All, port: String::new() });
         }
         if let Ok(network) = entry.parse::<IpNet>() {
+            // Convert an IPv4-mapped network such as `::ffff:10.0.0.0/104` to `10.0.0.0/8`, as
+            // `parse_address` does for addresses.
             let network = match (network, network.network().to_canonical()) {
                 (IpNet::V6(_), IpAddr::V4(mapped)) => {
                     IpNet::V4(Ipv4Net::new(mapped, network.prefix_len().checked_sub(96)?).ok()?)
@@ -144,6 +148,8 @@ impl Exception {
             };
             return Some(Self { hosts: Hosts::Network(network), port: String::new() });
         }
+        // Split off the port of `[::1]:80` or `host:80`. An entry with several colons and no brackets is an
+        // IPv6 address.
         let bracketed = entry.strip_prefix('[').and_then(|rest| rest.split_once("]:"));
         let plain = entry.split_once(':').filter(|(_, port)| !port.contains(':'));
         let (host, port) = bracketed.or(plain).unwrap_or((entry, ""));
@@ -154,6 +160,8 @@ impl Exception {
                 let parent = host.strip_prefix("*.").or_else(|| host.strip_prefix('.'));
                 let name = match parent.unwrap_or(host) {
                     name if name.is_ascii() => name.to_owned(),
+                    // An internationalised name is converted to Punycode, which is the form that hosts have
+                    // in URLs.
                     name if name.contains(['/', '@', ':']) => return None,
                     name => Url::parse(&format!("http://{name}")).ok()?.host_str()?.to_owned(),
                 };

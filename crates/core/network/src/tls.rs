@@ -1,4 +1,8 @@
-//! TLS of connections to other servers.
+//! TLS settings for connections to other servers.
+//!
+//! `ServerVerifier` accepts a server's certificate if it has the pinned fingerprint, if
+//! `insecure_skip_verify` is set, or if it chains to a CA of the system or of the settings. It also accepts a
+//! CA certificate as the server's own, if the settings list that exact certificate and its name matches.
 
 use crate::der;
 use crate::pem::Pem;

@@ -17,7 +17,8 @@ pub enum CertificateRequest {
     Unknown,
 }
 
-/// The error and its causes. `source` of an I/O error skips the error that it wraps.
+/// Iterates over the error and its causes. An I/O error needs `get_ref`, because its `source` skips the error
+/// that it wraps.
 fn causes<'a>(error: &'a (dyn Error + 'static)) -> impl Iterator<Item = &'a (dyn Error + 'static)> {
     std::iter::successors(Some(error), |&error| match error.downcast_ref::<io::Error>() {
         Some(error) => error.get_ref().map(|inner| inner as &(dyn Error + 'static)),

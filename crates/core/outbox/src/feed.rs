@@ -81,7 +81,9 @@ impl<T: Send + 'static> Feed<T> {
         Self { queue, server, source: Arc::new(Mutex::new(source)), end, position, weigh }
     }
 
-    /// Waits for the next batch, which has at least one record.
+    /// Waits for the next batch, which has at least one record. It returns once the batch weighs
+    /// `portion.enough`, once `portion.wait` has passed since its first record, or after a read error. Errors
+    /// are logged, and retried while the batch is empty.
     pub async fn next(&mut self, portion: Portion) -> Vec<T> {
         let (mut records, mut weight, mut due) = (Vec::new(), 0, None);
         loop {

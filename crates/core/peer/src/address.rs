@@ -5,7 +5,8 @@ use std::net::IpAddr;
 /// Domain parts that mark a host name as internal. The first label of such a name is the service.
 const INTERNAL_DOMAINS: [&str; 4] = [".svc", ".local", ".internal", ".consul"];
 
-/// The host of an address such as `node-2:9100`.
+/// The host of an address such as `node-2:9100`. An IPv6 address without brackets is returned whole, because
+/// its last group can look like a port. The exception is `::1` followed by a port.
 pub fn without_port(address: &str) -> &str {
     let parts = address.rsplit_once(':').filter(|(_, port)| port.parse::<u16>().is_ok());
     parts
@@ -41,7 +42,9 @@ pub fn is_anonymous(address: &str) -> bool {
     is_local(address) || matches!(ip_of(address), Some(IpAddr::V4(ip)) if ip.is_private())
 }
 
-/// Extracts the service from an internal host name: `cart` for `cart.shop.svc:8080`. Returns `None` for `api.example.com`.
+/// Extracts the service from an internal host name: `cart` for `cart.shop.svc:8080`. A name is internal if it
+/// has at most one dot, or contains one of `INTERNAL_DOMAINS`. Returns `None` for `api.example.com`, for IP
+/// addresses and for local addresses.
 pub fn service_label(address: &str) -> Option<&str> {
     let host = without_port(address);
     let is_internal = host.matches('.').count() < 2 || INTERNAL_DOMAINS.iter().any(|end| host.contains(end));

@@ -9,7 +9,8 @@ pub struct Form {
     pub expected: String,
 }
 
-/// Texts as programs print them.
+/// Texts as programs print them. In the source file, `«…»` marks a secret, and `‹…›` marks a secret whose
+/// replacement must be quoted.
 pub fn secrets() -> Vec<Form> {
     let form = |line: String| {
         let parts = || line.split(['«', '»', '‹', '›']);

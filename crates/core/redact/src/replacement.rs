@@ -1,4 +1,8 @@
 //! Replaces the secrets in a line. A JSON line stays valid JSON, whatever was found in it.
+//!
+//! `edits` sorts the matches and merges those that overlap. For a line of valid JSON, `within_values` then
+//! cuts them to the insides of strings and to whole numbers. A number's replacement gets quotes: with the
+//! replacement `*`, `{"pin":1234}` becomes `{"pin":"*"}`.
 
 use serde::de::IgnoredAny;
 use std::cmp::Reverse;
@@ -82,6 +86,8 @@ fn within_values<'a>(json: &str, edits: &[Edit<'a>]) -> Vec<Edit<'a>> {
             edit_index += 1;
             continue;
         }
+        // Advance by one unit: a character or escape in a string, a whole number, or one byte of syntax.
+        // `quote` is `None` for syntax, which is never replaced.
         let (length, quote) = match byte {
             b'"' => {
                 is_in_string = !is_in_string;
@@ -94,7 +100,8 @@ fn within_values<'a>(json: &str, edits: &[Edit<'a>]) -> Vec<Edit<'a>> {
             _ => (1, None),
         };
         if let Some(quote) = quote.filter(|_| edit.place.start < at + length) {
-            // Inside a string, only an escaped quote may be added.
+            // Inside a string, only an escaped quote may be added. It has an odd number of backslashes, and
+            // so an even length.
             let quote = if is_in_string && quote.len() % 2 == 1 { "" } else { quote };
             match fitted.last_mut() {
                 Some(open) if last_fitted_index == Some(edit_index) && open.place.end == at => {

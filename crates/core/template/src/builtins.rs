@@ -141,6 +141,8 @@ fn index<'a>(args: &[Value<'a>]) -> Result<Value<'a>> {
     Ok(item)
 }
 
+/// Converts `index` to a position from 0 up to and including `length`, which is valid as the bound of a
+/// slice.
 fn position(index: &Value<'_>, length: usize) -> Result<usize> {
     let at = match (index, index.as_int()) {
         (_, Some(at)) => at,

@@ -1,4 +1,9 @@
 //! Executes templates with the rules and error texts of the Go package `text/template`.
+//!
+//! The executor walks the syntax tree. The *dot* is the current value, `.`, and is passed down as a
+//! parameter. Variables are a stack, which each block truncates to its earlier length when it ends. `break`,
+//! `continue` and errors travel up as an `Interrupt`. `location` follows the node being evaluated, so that
+//! `fail` can quote it as Go does.
 
 mod call;
 
@@ -258,6 +263,8 @@ impl<'t: 'a, 'c, 'a> Executor<'t, 'c, 'a> {
             1 => SmallVec::from([item.clone()]),
             _ => SmallVec::from([key, item.clone()]),
         };
+        // Declared variables are on top of the stack, where `pipeline` has pushed them. Going backwards,
+        // `offset` is the distance from the top.
         for (offset, (name, value)) in names.iter().zip(values).rev().enumerate() {
             if branch.pipeline.is_assignment {
                 self.assign(name, value)?;

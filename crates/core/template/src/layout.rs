@@ -1,5 +1,8 @@
-//! Formatting and parsing of times with the layouts of Go. A layout shows the reference time `Mon Jan 2 15:04:05 MST
-//! 2006` in the wanted format.
+//! Formatting and parsing of times with the layouts of Go. A layout shows the reference time `Mon Jan 2
+//! 15:04:05 MST 2006` in the wanted format.
+//!
+//! `parts` splits a layout into tokens and literal text. For example, `02.01.2006` becomes a two-digit day,
+//! `.`, a two-digit month, `.` and a four-digit year. `format` then writes the time's value for each token.
 
 mod parse;
 
@@ -54,7 +57,8 @@ enum Part<'l> {
     Literal(&'l str),
     LongMonth,
     ShortMonth,
-    /// The `usize` is the width of the number, or 0 for no padding. In the following variants, the `char` is the padding character.
+    /// In this and the following variants, a `usize` is the width of the number, or 0 for no padding. A
+    /// `char` selects the padding: `_` pads with spaces, and any other character with zeros.
     Month(usize),
     Day(usize, char),
     YearDay(char),
@@ -129,6 +133,7 @@ const PARTS: &[(&str, Part<'static>)] = &[
 struct Parts<'l> {
     layout: &'l str,
     at: usize,
+    /// The token after the literal that was returned last, with its length in bytes.
     pending: Option<(Part<'l>, usize)>,
 }
 
@@ -180,6 +185,8 @@ fn part_at(text: &str) -> Option<(Part<'static>, usize)> {
             return Some((*part, word.len()));
         }
     }
+    // Fractional seconds are `.` or `,` and a run of zeros (fixed width) or nines (trailing zeros removed).
+    // No digit may follow.
     let separator = text.chars().next().filter(|c| matches!(c, '.' | ','))?;
     let digit = text[1..].chars().next().filter(|c| matches!(c, '0' | '9'))?;
     let digits = text[1..].chars().take_while(|c| *c == digit).count();

@@ -174,6 +174,8 @@ impl Parser<'_> {
         }
     }
 
+    /// Adds a named template. An empty definition, which has only whitespace, gives way to any other. Two
+    /// non-empty ones are an error.
     fn define(&mut self, name: String, list: Vec<Node>) -> Result<()> {
         let is_empty = |list: &[Node]| {
             list.iter().all(|node| matches!(node, Node::Text(text) if text.trim().is_empty()))
@@ -238,6 +240,7 @@ impl Parser<'_> {
             Keyword::Break => self.loop_control("{{break}}", Node::Break)?,
             Keyword::Continue => self.loop_control("{{continue}}", Node::Continue)?,
             Keyword::Else => {
+                // For `{{else if …}}` and `{{else with …}}`, leave the keyword to `branch_body`.
                 let next = self.peek_past_space().kind;
                 if !matches!(next, Kind::Keyword(Keyword::If | Keyword::With)) {
                     self.expect(Kind::RightDelim, "else")?;

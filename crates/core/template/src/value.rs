@@ -239,7 +239,8 @@ impl<'a> Value<'a> {
         }
     }
 
-    /// Value of `key` in a map or of a field in a struct; `None` for other types and for unknown fields.
+    /// Value of `key` in a map or of a field in a struct. A missing key yields an empty string in a map of
+    /// strings, and nil in other maps. `None` for other types and for unknown fields of a struct.
     pub fn entry(&self, key: &str) -> Option<Value<'a>> {
         match self {
             Self::Object(object) => {

@@ -1,7 +1,12 @@
 //! Adaptive group commit: decides whether a small record waits for others, so that they share one sync and one wake-up.
 //!
-//! Waiting helps if many independent senders push often, but slows down a sender that waits for each acknowledgement. The WAL cannot tell
-//! senders apart, so it first measures the rate of records without a delay, and then keeps the delay only while that rate holds.
+//! Waiting helps if many independent senders push often, but slows down a sender that waits for each
+//! acknowledgement. The WAL cannot tell senders apart, so it first measures the rate of records without a
+//! delay, and then keeps the delay only while that rate holds.
+//!
+//! For example, at a measured 200 records per second, a delayed group that follows the previous one after 20
+//! ms must have 0.75 × 200 × 0.02 = 3 records. A group of 5 earns 2 credits, and a group of 1 costs 2. When
+//! the credit is used up, the delay ends and the rate is measured again.
 
 use std::time::Duration;
 

@@ -1,4 +1,10 @@
-//! The directory of a WAL. Segments are created and removed so that a crash at any moment leaves either the old or the new state.
+//! The directory of a WAL. Segments are created and removed so that a crash at any moment leaves either the
+//! old or the new state.
+//!
+//! A segment is written as a `.tmp` file, synced and then renamed to `.wal`. The lock file holds an
+//! `Inventory` of the segments that should exist. It is updated after a segment is created, and before
+//! segments are removed. A segment that the inventory counts but the directory lacks has therefore been lost,
+//! which `lacks_segments` reports.
 
 use crate::inventory::Inventory;
 use crate::segment::{HEADER_BYTES, Header, Position};
@@ -79,6 +85,7 @@ impl Directory {
         let mut stored = Vec::new();
         (&lock).take(LOCK_FILE_BYTES_MAX).read_to_end(&mut stored).map_err(|e| failed("cannot read", e))?;
         let inventory = Inventory::decode(&stored).unwrap_or_else(|| assumed_inventory(&sizes));
+        // A WAL that has never been used has its reach in segment 0, before every real position.
         let segment = if is_new && sizes.is_empty() { 0 } else { inventory.first };
         let directory = Self {
             path: path.to_owned(),
@@ -88,6 +95,8 @@ impl Directory {
             new_lock: Mutex::default(),
             is_locked: RwLock::new(true),
         };
+        // If the newest segments of the inventory are lost, move the reach past them, to the segment that is
+        // created next.
         if directory.next_segment() > directory.newest().unwrap_or(0).saturating_add(1) {
             directory.advance_reach(Position { segment: directory.next_segment(), sequence: 0 });
         }

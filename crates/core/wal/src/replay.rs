@@ -1,4 +1,5 @@
-//! Replay of a log when it is opened: oldest record first, damaged bytes skipped, one record in memory.
+//! Replays a WAL when it is opened. Records are read oldest first and one at a time, and damaged bytes are
+//! skipped.
 
 use crate::directory::Directory;
 use crate::metrics::Metrics;

@@ -154,6 +154,8 @@ impl Writer {
         }
     }
 
+    /// Writes `group`, syncs it if `Sync::Always` is set, and replies to every record. Callers that asked for
+    /// an early position get it before the sync.
     fn commit_group(&mut self, mut group: Vec<PendingRecord>) {
         let mut written = self.write(&group);
         if let Ok(first) = &written {

@@ -24,6 +24,8 @@ pub fn pairs(file: &[u8]) -> Option<Vec<Pair<'_>>> {
     // Bound the traversal: a valid file visits each element once, but a damaged one could contain a cycle.
     let mut elements_left = file.len() / ELEMENT_BYTES;
     while let Some(page) = open.pop() {
+        // A page header has the page number (8 bytes), flags (2), the number of elements (2) and the number
+        // of overflow pages (4).
         let (flags, count) = (u16_at(page, 8)?, usize::from(u16_at(page, 10)?));
         elements_left = elements_left.checked_sub(count)?;
         for at in 0..count {
@@ -35,6 +37,8 @@ pub fn pairs(file: &[u8]) -> Option<Vec<Pair<'_>>> {
             if flags & LEAF == 0 {
                 return None;
             }
+            // A leaf element has flags, the key's offset from the start of the element, and the lengths of
+            // the key and of the value that follows it.
             let [kind, offset, key_bytes, value_bytes] =
                 [0, 4, 8, 12].map(|field| u32_at(page, start + field));
             let key = start.checked_add(offset? as usize)?;
@@ -54,6 +58,7 @@ pub fn pairs(file: &[u8]) -> Option<Vec<Pair<'_>>> {
 
 /// Returns the page size and the root page number of the newest valid tree.
 fn newest_root(file: &[u8]) -> Option<(usize, u64)> {
+    // Reads the meta page at `start` as (transaction id, page size, root page number).
     let meta = |start: usize| {
         let meta = file.get(start..)?.get(PAGE_HEADER_BYTES..)?;
         let page_bytes = u32_at(meta, 8)? as usize;

@@ -141,6 +141,8 @@ impl<'a> Reader<'a> {
         if let (true, Some(end_error)) = (self.is_at_end, &self.end_error) {
             return end_error.clone();
         }
+        // `jsoniter` quotes 10 and then 50 bytes on each side of the position, but only from its current
+        // buffer. Work out which chunk of the input that buffer would hold.
         let chunk_start = match self.chunk_len {
             0 => 0,
             len => self.seen.saturating_sub(1) / len * len,

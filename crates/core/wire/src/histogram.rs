@@ -11,8 +11,9 @@ pub const SCHEMA_MAX: i32 = 8;
 /// Schema with the lowest resolution.
 pub const SCHEMA_MIN: i32 = -4;
 
-/// Encodes buckets as spans. `counts` are pairs of index and count with ascending indices. `None` when a distance between
-/// buckets exceeds 32 bits.
+/// Encodes buckets as spans. `counts` are pairs of index and count with ascending indices. For example, the
+/// indices 2, 3 and 6 become the spans `(2, 2)` and `(2, 1)`, each a gap and a length. `None` when a distance
+/// between buckets exceeds 32 bits.
 pub fn to_spans(counts: impl IntoIterator<Item = (i64, f64)>) -> Option<Buckets> {
     let mut out = Buckets::default();
     let mut next = 0;
@@ -102,6 +103,8 @@ pub fn add(sum: &Histogram, other: &Histogram) -> Option<Histogram> {
 fn merge_buckets(side: &Buckets, steps: u32) -> Buckets {
     let mut merged: Vec<(i64, f64)> = Vec::new();
     for (index, count) in iter_counts(side) {
+        // Divide by `2^steps`, rounding up, because an index names the upper bound. With one step, 1 and 2
+        // become 1, and 3 and 4 become 2.
         let index = ((index - 1) >> steps) + 1;
         match merged.last_mut() {
             Some((last, sum)) if *last == index => *sum += count,

@@ -42,6 +42,8 @@ impl JaegerSpan {
     fn into_parts(self) -> (InstrumentationScope, SpanBuilder) {
         let Self { mut builder, references } = self;
         let span = &mut builder.span;
+        // Without a parent id, the parent is the first `CHILD_OF` reference within the same trace, or else
+        // any reference within it. All other references become links.
         if span.parent_id == [0; 8] {
             let of_trace = || references.iter().filter(|reference| reference.trace_id == span.trace_id);
             let parent = of_trace().find(|reference| !reference.follows).or_else(|| of_trace().next());

@@ -117,11 +117,14 @@ impl<'a> Reader<'a> {
                 if id != COMPACT_MESSAGE {
                     return Err(WireError::invalid("thrift: this is no message of the compact protocol"));
                 }
+                // Skip the sequence ID.
                 self.varint()?;
                 self.binary()
             }
             Protocol::Binary => {
-                // Old clients write no version, but begin with the length of the name.
+                // A negative first word holds the version and the message type. Old clients write no version:
+                // they begin with the length of the name, and put the message type in one byte after the
+                // name.
                 let first = i32::from_be_bytes(self.array()?);
                 let name = match first {
                     ..0 => self.binary()?,
@@ -131,6 +134,7 @@ impl<'a> Reader<'a> {
                         name
                     }
                 };
+                // Skip the sequence ID.
                 self.take(4)?;
                 Ok(name)
             }
@@ -149,11 +153,14 @@ impl<'a> Reader<'a> {
         let (id, kind) = match self.protocol {
             Protocol::Binary => (i16::from_be_bytes(self.array()?), binary_type(header)?),
             Protocol::Compact => {
+                // The high four bits are the difference from the previous field's number. If they are 0, the
+                // number follows as a varint.
                 let id = match header >> 4 {
                     0 => unzigzag(self.varint()?) as i16,
                     delta => fields.last_id.wrapping_add(i16::from(delta)),
                 };
                 let code = header & 15;
+                // For a boolean, the type code is also the value: 1 is true and 2 is false.
                 self.bool_in_header = (code <= 2).then_some(code == 1);
                 (id, compact_type(code)?)
             }
@@ -231,6 +238,8 @@ impl<'a> Reader<'a> {
             }
             Protocol::Compact => {
                 let [header] = self.array()?;
+                // The high four bits are the number of elements. If they are 15, the number follows as a
+                // varint.
                 let count = match header >> 4 {
                     15 => i64::try_from(self.varint()?).unwrap_or(-1),
                     count => i64::from(count),

@@ -82,6 +82,8 @@ impl ZipkinSpan {
                 "w3c.tracestate" => span.details.trace_state = value,
                 "otel.status_description" => span.status_message = value,
                 "otel.status_code" => span.status = status(&value).unwrap_or(span.status),
+                // Zipkin has no kind for internal spans, so a tag supplies it. In OTLP, 0 is unspecified and
+                // 1 is internal.
                 "span.kind" if span.kind == 0 => span.kind = u8::from(value == "internal"),
                 "error" if value == "false" => {}
                 "error" => {
@@ -112,6 +114,7 @@ impl ZipkinSpan {
         if is_shared && span.kind == SERVER && span.parent_id == [0; 8] {
             span.attributes.push((SHARED.to_owned(), Value::Bool(true)));
         }
+        // A span without a timestamp starts at its earliest event.
         let events = span.details.events.iter();
         let start_us = match start_us {
             ..1 => events.map(|event| event.ts_ns / 1000).min().unwrap_or(0),

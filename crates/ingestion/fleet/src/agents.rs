@@ -116,6 +116,8 @@ impl TenantAgents {
         silent.inspect(|(_, name)| self.remove(name)).is_some()
     }
 
+    /// Stores a report in place of the agent's previous one. If the tenant is at its limit on agents or on
+    /// memory, silent agents are evicted until the report fits.
     fn add(&mut self, quotas: &Quotas, tenant: &Tenant, received: ReceivedReport) -> Result<()> {
         let (name, now_ms) = (Arc::<str>::from(received.report.name.as_str()), received.received_ms);
         if !self.by_name.contains_key(&name) {
@@ -138,6 +140,7 @@ impl TenantAgents {
             }
         }
         let silent_after_ms = received.silent_after_ms();
+        // Reuse the stored key, so that both trees share one allocation of the name.
         let name = self.by_name.get_key_value(&name).map_or(name, |(known, _)| known.clone());
         if let Some(before) = self.by_name.insert(name.clone(), Arc::new(received)) {
             self.by_silence.remove(&(before.silent_after_ms(), name.clone()));

@@ -6,7 +6,7 @@
 //! | `NAME.yaml` | the tenant `fake`, and administrators |
 //! | `@all/NAME.yaml` | everybody |
 //!
-//! The first of these that a reader may read counts.
+//! A reader gets the first of these files that exists and that it may read.
 
 use base::{Error, ErrorKind, Result};
 use model::Tenant;

@@ -162,6 +162,8 @@ impl CompiledRule {
                 Signal::Span => sampling::sample_span(*rate, context, row)?,
             },
             Action::Rewrite(rewriter) => Some(RowChange {
+                // If the rule covers a renaming that this row records, the stream labels are rewritten for
+                // this row too.
                 labels: renaming::recorded(row.metadata)
                     .any(|renaming| rewriter.covers(renaming))
                     .then(|| {
@@ -198,6 +200,7 @@ impl CompiledRule {
     fn relabel(&self, steps: &[Relabeling], tenant: &Tenant, labels: LabelsRef<'_>) -> Option<Labels> {
         let (mut builder, mut bytes) = (LabelsBuilder::from(labels), Vec::new());
         builder.set(TENANT_LABEL, tenant.as_str());
+        // Apply one step at a time, so that the size of the labels can be checked before each step.
         for step in steps.chunks(1) {
             bytes.clear();
             builder.write(&mut bytes);
@@ -230,7 +233,8 @@ fn check_copies(config: &RelabelConfig) -> Result<()> {
     }
 }
 
-/// Removes the labels of a log stream that a rule has emptied, or has set under a name with two underscores, as the agent does.
+/// Removes the labels of a log stream that a rule has emptied, or has set under a name that starts with `__`,
+/// as the agent does.
 fn without_temporary_labels(old: LabelsRef<'_>, new: &Labels) -> Labels {
     let stays = |(name, value): &(&str, &str)| {
         old.get(name) == Some(*value) || !(value.is_empty() || name.starts_with("__"))
@@ -238,7 +242,8 @@ fn without_temporary_labels(old: LabelsRef<'_>, new: &Labels) -> Labels {
     Labels::from_pairs(new.iter().filter(stays))
 }
 
-/// Admission copies `service_name` from another label. If that one was masked, the copy must not show its value.
+/// Masks `service_name` if the label that it was copied from has been masked. Admission copies `service_name`
+/// from another label, so the copy would otherwise reveal the original value.
 fn with_masked_service(old: LabelsRef<'_>, new: Labels) -> Labels {
     let service = new.get(SERVICE_NAME);
     let sources = old.iter().filter(|(_, value)| Some(*value) == service);

@@ -132,7 +132,8 @@ impl Intake {
         Ok(AdmittedBatch { outcome, arrival, spacer })
     }
 
-    /// Counts the effects of the rules. Call it once the rows are stored, if their sender repeats a failed push.
+    /// Counts the effects of the rules. If the sender retries failed pushes, call it only once the rows are
+    /// stored, so that a retry is not counted twice.
     pub fn count(&self, effects: &[RuleEffect]) {
         if let Some(rules) = self.rules() {
             rules.count(effects);

@@ -10,7 +10,8 @@ use quick_cache::sync::Cache;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-/// Sets in the table of untouched streams. It has 4 MiB, for about 300,000 streams.
+/// Size of the set-associative table of untouched streams: `SETS` sets with `WAYS` keys each. It takes 4 MiB,
+/// for about 300,000 streams.
 const SETS: usize = 1 << 17;
 const WAYS: usize = 4;
 
@@ -27,6 +28,7 @@ pub struct Plan {
     pub labels: Option<Labels>,
     /// Measures of `labels`, if they are known.
     pub measures: Option<LabelMeasures>,
+    /// The rules that changed the labels.
     pub changed_by: Vec<usize>,
     pub end: PlanEnd,
     /// Whether no rule affects a stream with these labels, whatever its rows are.
@@ -37,6 +39,7 @@ pub struct Plan {
 pub enum PlanEnd {
     #[default]
     Keep,
+    /// This rule drops the stream.
     Drop(usize),
     /// This rule needs the rows.
     Rows(usize),
@@ -62,6 +65,8 @@ impl Plan {
             if rule.reads_rows(has_exemplars) {
                 return Self { end: PlanEnd::Rows(index), ..plan };
             }
+            // A stream with the same labels may have exemplars in another push. If the rule would read those,
+            // the stream must not be cached as untouched.
             may_read_rows |= rule.reads_rows(true);
             match rule.change_labels(tenant, current, renamings) {
                 None => return Self { end: PlanEnd::Drop(index), ..plan },
@@ -77,6 +82,7 @@ impl Plan {
     }
 }
 
+/// One set of the table of untouched streams. The key 0 marks a free slot.
 #[derive(Default)]
 #[repr(align(32))]
 struct KeySet([AtomicU64; WAYS]);
@@ -114,7 +120,8 @@ impl Default for PlanCache {
 }
 
 impl PlanCache {
-    /// The lookup is branch-free, so that the CPU can overlap the memory loads for many keys.
+    /// Whether the stream with `key` is known to be untouched. The lookup is branch-free, so that the CPU can
+    /// overlap the memory loads for many keys.
     #[inline]
     pub fn is_untouched(&self, key: u64) -> bool {
         let KeySet(keys) = &self.untouched[key as usize % SETS];

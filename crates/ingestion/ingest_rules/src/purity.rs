@@ -45,6 +45,8 @@ pub fn check_stage(stage: &Value) -> Result<()> {
 /// Why a stage is not allowed, with advice, or `None` if it is allowed.
 fn stage_problem(name: &str, keys: &Value) -> Option<(&'static str, &'static str)> {
     let is_set = |key: &str| !keys[key].is_null();
+    // In Go's time layouts, the year is `06` or `2006`. The other entries match named formats that determine
+    // the year.
     let has_year =
         |format: &str| ["06", "Unix", "RFC", "ANSIC", "RubyDate"].iter().any(|part| format.contains(part));
     let has_years = texts(&keys["fallback_formats"]).chain(keys["format"].as_str()).all(has_year);
@@ -100,6 +102,7 @@ pub fn check_statement(statement: &str) -> Result<()> {
     check_words(statement, &OTTL_FUNCTIONS)
 }
 
+/// Checks the code in each `{{ … }}` action of a template.
 fn check_template(template: &str) -> Result<()> {
     template.match_indices("{{").try_for_each(|(at, _)| {
         let code = without_literals(&template[at..]).take_while(|c| *c != '}');
@@ -107,6 +110,8 @@ fn check_template(template: &str) -> Result<()> {
     })
 }
 
+/// Rejects `code` if it names one of `functions` outside quotes. Each function is paired with the reason for
+/// rejecting it.
 fn check_words(code: &str, functions: &[(&str, &str)]) -> Result<()> {
     let code: String = without_literals(code).collect();
     // `.now` is a field and `$now` a variable.

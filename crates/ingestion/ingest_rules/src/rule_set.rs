@@ -89,6 +89,7 @@ impl RuleSet {
         repeats: Repeats,
     ) -> Result<RuleOutcome> {
         let signal = batch.signal();
+        // The salt makes the cache keys specific to this rule set, the renamings, the signal and the tenant.
         let seed = self.id << 9 | u64::from(renamings.is_empty()) << 8 | u64::from(signal.tag());
         let salt = xxh3_64_with_seed(batch.tenant().as_str().as_bytes(), seed);
         let untouched: Vec<bool> =

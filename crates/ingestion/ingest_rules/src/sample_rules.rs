@@ -34,6 +34,8 @@ impl SampleRules {
         self.rules.iter().flat_map(|(_, ids)| *ids).collect()
     }
 
+    /// Compiles the rules that have neither of their IDs in `applied`. Returns `None` if there are no such
+    /// rules.
     pub fn except(&self, applied: &[u64]) -> Result<Option<Arc<RuleSet>>> {
         let new = self.rules.iter().filter(|(_, ids)| !ids.iter().any(|id| applied.contains(id)));
         let new: Vec<IngestRule> = new.map(|(rule, _)| rule.clone()).collect();

@@ -62,7 +62,8 @@ impl Selector {
                 "it can only have parsers and filters of single lines; remove `{stage}`"
             )));
         }
-        // In LogQL, a line on which a parser or a comparison fails passes `| status < 400`.
+        // In LogQL, a line on which a parser or a comparison fails still passes a filter such as `| status <
+        // 400`. Add a filter on `__error__`, so that the rule does not remove such lines.
         let can_fail = selector.stages.iter().any(|stage| !matches!(stage, Stage::LineFilter(_)));
         if removes_rows && can_fail && !text.contains("__error__") {
             return Self::of_lines(&format!("{text}\n| __error__=\"\""), false);
@@ -82,7 +83,8 @@ impl Selector {
         self.rows.is_some()
     }
 
-    /// Tells for each row of a matching stream, which has `labels` by now, whether it is selected.
+    /// Returns, for each row of a matching stream, whether it is selected. `labels` are the stream's labels
+    /// after the earlier rules.
     pub fn select_rows(&self, labels: LabelsRef<'_>, stream: &BatchStream<'_>) -> Vec<bool> {
         match &self.rows {
             None => vec![true; stream.row_count as usize],

@@ -149,6 +149,7 @@ impl TenantRules {
                     tracing::error!(%tenant, %error, "pushes are rejected until the ingest rules are corrected");
                 }
                 let new = Arc::new(Compilation { limits: limits.clone(), stored, result });
+                // Remove the counters of rules that no longer exist.
                 let old_names = outdated.as_deref().map_or(&[][..], Compilation::names);
                 for (signal, name) in old_names.iter().filter(|name| !new.names().contains(name)) {
                     COUNTERS

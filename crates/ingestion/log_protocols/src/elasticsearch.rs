@@ -151,6 +151,7 @@ pub fn decode_bulk(
 /// Whether `line` is unambiguously an action: it has a single member, which is empty or starts with an Elasticsearch metadata key. The
 /// strict check is needed because a document may also have a field named `index` or `update`.
 fn is_only_action(line: &[u8]) -> bool {
+    // Every second part lies between quotes, so this yields the strings of the line without parsing it.
     let mut parts = line.split(|byte| *byte == b'"').skip(1).step_by(2);
     let mut count = 0_usize;
     matches!(parts.next(), Some(b"index" | b"create" | b"update" | b"delete"))

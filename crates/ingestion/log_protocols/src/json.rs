@@ -85,7 +85,8 @@ pub fn lines(body: &[u8]) -> impl Iterator<Item = &[u8]> {
     })
 }
 
-/// The objects that follow each other in `body`, also in an array, and the damaged parts between them.
+/// Splits `body` into its JSON objects, which may follow each other or be in an array. Malformed text between
+/// them is yielded too, as an item of its own.
 pub fn objects(body: &[u8]) -> impl Iterator<Item = &[u8]> {
     // After a syntax error, read the body piece by piece. Otherwise every malformed object could be scanned to the end of the body.
     let (mut piece, mut rest) = (body, &body[..0]);
@@ -103,6 +104,7 @@ pub fn objects(body: &[u8]) -> impl Iterator<Item = &[u8]> {
                     piece = &piece[object.len()..];
                     return Some(object);
                 }
+                // At the first error, start again at this position, with pieces cut by `piece_len`.
                 _ if std::mem::take(&mut is_whole) => rest = std::mem::take(&mut piece),
                 _ => return Some(std::mem::take(&mut piece)),
             }

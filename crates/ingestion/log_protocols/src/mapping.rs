@@ -18,7 +18,8 @@ pub const TRACE_ID: usize = 3;
 pub const SPAN_ID: usize = 4;
 pub const FIRST_LABEL: usize = 5;
 
-/// The range of apparent ages of a current local time west of Greenwich, if it has no zone and is read as UTC.
+/// How old a current local time from west of Greenwich appears to be if it has no zone and is read as UTC.
+/// For example, 09:00 at UTC-5 appears to be five hours old.
 const ZONE_OFFSETS_NS: RangeInclusive<i64> = 15 * MINUTE_NS..=13 * HOUR_NS;
 
 /// Maximum number of fields in one parameter.
@@ -109,7 +110,8 @@ impl FieldMapping {
         Self { arrival: Some((now_ns, accepted)), ..self }
     }
 
-    /// Whether `ts_ns`, which the field `name` has as `value`, can be the time of its document.
+    /// Whether `ts_ns` is plausible as the time of a document. It was parsed from `value`, the text of the
+    /// field `name`.
     pub(crate) fn is_plausible_time(&self, name: &[u8], value: &[u8], ts_ns: i64) -> bool {
         let Some((now_ns, accepted)) = &self.arrival else { return true };
         if self.has_default_times && log_fields::UNCERTAIN_TIMES.iter().any(|known| known.as_bytes() == name)
@@ -118,7 +120,8 @@ impl FieldMapping {
                 time::lacks_zone(value) && ZONE_OFFSETS_NS.contains(&now_ns.saturating_sub(ts_ns));
             return accepted.contains(&ts_ns) && !may_be_local;
         }
-        // A later time without a zone is a local time east of Greenwich.
+        // A time without a zone that lies too far in the future is taken for a local time east of Greenwich,
+        // and is ignored.
         ts_ns <= *accepted.end() || !time::lacks_zone(value)
     }
 }

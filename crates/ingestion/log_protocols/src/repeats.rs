@@ -12,7 +12,8 @@ use std::collections::BTreeSet;
 use std::hash::BuildHasher as _;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-/// Entries in each of the two generations of a table. All four take about 12 MB when they are full.
+/// Entries in each generation of `State::offsets` and `State::waiting`. The four generations take about 12 MB
+/// when they are full.
 const GENERATION_ENTRIES: usize = 100_000;
 
 /// Minimum time for which a failed line is remembered for its retry. Much later, an identical line without a timestamp is more likely to be
@@ -132,6 +133,8 @@ impl State {
     /// Returns the nanoseconds to add to the next line with the time `sent_ns` in a stream. `key` is the hash of the stream and
     /// that time.
     fn next_offset(&mut self, key: u64, sent_ns: i64, arrival: Arrival<'_>) -> i64 {
+        // When the newer generation is full, forget the older one, and move the horizon past the timestamps
+        // that it covered.
         if self.offsets[0].len() >= self.entries_max {
             self.offsets.swap(0, 1);
             self.offsets[0].clear();
@@ -146,6 +149,8 @@ impl State {
             if nodes == 1 && self.horizon_ns < sent_ns && sent_ns <= arrival.now_ns {
                 return 0;
             }
+            // The unit is the resolution that the timestamp appears to have. It is 0 for nanosecond
+            // resolution, so that the first offset is 0.
             let unit_ns = [MS_NS, US_NS].into_iter().find(|unit_ns| sent_ns % unit_ns == 0).unwrap_or(0);
             // Start in the middle half of the unit. The first quarter is reserved for a process that started at 0, and the last
             // quarter for the following lines.
@@ -153,12 +158,15 @@ impl State {
         };
         let [newer, older] = &mut self.offsets;
         let next = newer.entry(key).or_insert_with(|| older.get(&key).copied().unwrap_or_else(first));
-        // Each node uses its own residue modulo the node count, so the nodes need no other coordination.
+        // Each node uses its own residue modulo the node count, so the nodes need no other coordination. For
+        // example, node 1 of 3 uses only the offsets 1, 4, 7 and so on.
         let offset = *next + (position - *next).rem_euclid(nodes);
         *next = offset + 1;
         offset
     }
 
+    /// Removes and returns the timestamp that an earlier attempt gave to a line with `hash`. The older
+    /// generation is searched first.
     fn take_waiting(&mut self, hash: u64) -> Option<i64> {
         self.waiting.iter_mut().rev().find_map(|lines| {
             let line = *lines.range((hash, i64::MIN)..=(hash, i64::MAX)).next()?;
@@ -173,6 +181,7 @@ impl State {
         self.waiting[0].insert(line);
     }
 
+    /// Drops one generation of waiting lines for each `RETRY_NS` that has passed.
     fn expire(&mut self, now_ns: i64) {
         for _ in 0..(now_ns.saturating_sub(self.waiting_since_ns) / RETRY_NS).min(2) {
             self.waiting[1] = std::mem::take(&mut self.waiting[0]);

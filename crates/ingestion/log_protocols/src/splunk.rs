@@ -132,6 +132,8 @@ impl<'a> Event<'a> {
             fields.iter().find(|(name, _)| **name == *b"_value").map_or(&[][..], |(_, value)| value);
         let mut event = MetricEvent { ts_ns: self.ts_ns, ..MetricEvent::default() };
         for (name, value) in &fields {
+            // An event has either `"metric_name:cpu": 1` for each metric, or `"metric_name": "cpu"` with
+            // `"_value": 1`. All other fields become labels.
             match (&**name, name.strip_prefix(b"metric_name:")) {
                 (_, Some(metric)) => event.add_value(metric, value)?,
                 (b"metric_name", _) => event.add_value(value, single_value)?,

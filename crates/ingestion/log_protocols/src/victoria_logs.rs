@@ -17,8 +17,8 @@ pub fn header_of(parameter: &str) -> Option<&'static str> {
     HEADERS.iter().find(|(name, _)| *name == parameter).map(|(_, header)| *header)
 }
 
-/// Checks the options that remove or add data, whose values `option` returns by the names of their parameters. To ignore one would store
-/// what the sender does not want to be stored.
+/// Rejects the unsupported options that remove or add data. Ignoring one could store data that the sender
+/// does not want stored. `option` returns the value of an option, given the name of its parameter.
 ///
 /// # Errors
 /// One of them is set.

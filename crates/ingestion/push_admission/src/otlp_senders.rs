@@ -98,6 +98,8 @@ impl OtlpSenders {
                     all.iter().find_map(|exports| exports.by_labels.get(&export.labels)).cloned(),
                 )
             };
+            // An export that is not newer than the previous one is late. It neither replaces that export nor
+            // counts as a sign of a second sender.
             let is_late = previous.as_ref().is_some_and(|previous| previous.time_ms >= export.time_ms);
             let previous = previous.filter(|previous| export.time_ms - previous.time_ms <= MEMORY_MS);
             zeros.add(&self.hasher, resource, &export, previous.as_deref());
@@ -121,7 +123,8 @@ impl OtlpSenders {
         (request, zeros)
     }
 
-    /// Remembers the exports of a stored request.
+    /// Remembers the exports of a stored request. Returns a change if a conflict between two senders of
+    /// `tenant` has begun or ended.
     pub fn remember(&self, tenant: &Tenant, request: &RequestExports, now_ns: i64) -> Option<ConflictChange> {
         let mut known = self.known.lock();
         if known.swept_ns.abs_diff(now_ns) >= MINUTE_NS.unsigned_abs() {

@@ -13,6 +13,7 @@ const MARKED_BYTES_MIN: usize = 64;
 pub fn cut(text: &[u8], bytes_max: usize) -> (&[u8], &'static str) {
     let mark = if bytes_max < MARKED_BYTES_MIN { "" } else { MARK };
     let room = bytes_max - mark.len();
+    // UTF-8 continuation bytes have the form `10xxxxxx`, and a character has at most three of them.
     let is_boundary = |at: &usize| text.get(*at).is_none_or(|byte| byte & 0xc0 != 0x80);
     let end = (room.saturating_sub(3)..=room).rfind(is_boundary).unwrap_or(room);
     (text.get(..end).unwrap_or(text), mark)
@@ -27,7 +28,11 @@ pub fn shortened(text: &[u8], bytes_max: usize) -> Cow<'_, [u8]> {
     [start, mark.as_bytes()].concat().into()
 }
 
-/// The length to which the longest values of `pairs` must be cut to save `excess_bytes`. `None` if too little of them would remain.
+/// Returns the length to which the longest values of `pairs` must be cut to save `excess_bytes`, or `None` if
+/// too little of them would remain.
+///
+/// Short values stay whole, and the others share the remaining room equally. For example, to save 600 bytes
+/// from values of 100, 500 and 800 bytes, the two long ones are cut to 350.
 pub fn value_bytes_max<'p, 'a: 'p>(
     pairs: impl Iterator<Item = &'p MetadataPair<'a>>,
     excess_bytes: usize,

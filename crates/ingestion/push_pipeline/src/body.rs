@@ -57,7 +57,7 @@ impl BodyLease {
         Ok(Self { lease, budget: self.budget.clone(), sibling_bytes: self.lease.bytes(), ..*self })
     }
 
-    /// Takes from the budget what a body of `bytes` needs as it was sent.
+    /// Grows the lease to `bytes`, the size of the body as it was sent.
     ///
     /// # Errors
     /// 413 for a body that can never fit, 503 while other pushes take too much of the budget.
@@ -98,8 +98,8 @@ impl BodyLease {
         self.lease.grow(bytes).map_err(|_| busy())
     }
 
-    /// Decompresses `body`, up to `bytes_max`. A message that `is_decoded_whole` can take many times its size in memory, which is taken
-    /// from the budget, too.
+    /// Decompresses `body`, up to `bytes_max`. Set `is_decoded_whole` if the whole message will be decoded at
+    /// once. That can take many times its size in memory, which is then taken from the budget too.
     ///
     /// # Errors
     /// 400 for a damaged body, 413 for one that is too large, 503 when the budget is used up.
@@ -121,7 +121,8 @@ impl BodyLease {
         Ok(message)
     }
 
-    /// Makes the lease as large as a body of `body_bytes` and its decoded rows. Memory for decoding them is returned.
+    /// Resizes the lease to `body_bytes` plus `row_bytes`, the size of the decoded rows. This releases the
+    /// memory that was reserved for decoding.
     ///
     /// # Errors
     /// The errors of [`BodyLease::grow`].

@@ -19,7 +19,8 @@ impl DeletedRows {
         self.count.load(Ordering::Relaxed)
     }
 
-    /// Returns `batch` without the deleted rows. It must have the form in which it is stored, which delete requests refer to.
+    /// Returns `batch` without the deleted rows. `batch` must already be in its stored form, because delete
+    /// requests refer to that form.
     pub fn remove_from(&self, batch: &Batch) -> Batch {
         let mut kept = BatchBuilder::new(batch.tenant().clone(), batch.signal(), batch.received_ns());
         for stream in batch.streams() {

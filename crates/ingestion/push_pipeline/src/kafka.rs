@@ -27,8 +27,9 @@ impl KafkaReceiver {
         })
     }
 
-    /// Returns the status 429, after which records are retried, only if waiting can help. Streams beyond the limit on the number
-    /// of streams are dropped, or one sender would block a partition for all others.
+    /// Sets the status of the error in `outcome`. It is 429, after which the records are retried, only if
+    /// waiting can help. Streams beyond the limit on the number of streams get 400 and are dropped, because
+    /// otherwise one sender would block a partition for all others.
     fn settle(mut outcome: PushOutcome) -> Result<PushOutcome, PushError> {
         lines::check_burst(&outcome)?;
         let bytes = outcome.rate_limited_bytes;

@@ -26,7 +26,7 @@ pub(crate) fn count_rate_limited(context: &PushContext, push: &Push, batch: &Bat
     }
 }
 
-/// Checks that waiting can help the streams that their rate limit has rejected.
+/// Checks that a retry can succeed for the streams that exceeded their per-stream rate limit.
 ///
 /// # Errors
 /// 413 for a stream that exceeds its burst.
@@ -128,7 +128,8 @@ impl AdmittedRows for AdmittedLines {
 
     async fn finish(self, context: &PushContext, push: &Push, ack: &Ack) -> Result<PushOutcome, PushError> {
         let mut stored = self.batch.row_count();
-        // A stream that exceeds its burst ranks first, because no retry can help it.
+        // Describes the worst rate-limited stream: whether it exceeds its burst, its bytes, and the burst. A
+        // stream that exceeds its burst ranks first, because no retry can help it.
         let mut rate_limited = (false, 0_u64, 0_u64);
         // The store assigns policies by their selectors, regardless of the policy that the sender named.
         let policies = if ack.rejected.is_empty() {

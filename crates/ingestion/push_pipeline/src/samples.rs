@@ -154,7 +154,8 @@ impl AdmittedRows for DecodedSamples {
             });
             discard(context, push, reason, samples, rejections.example(reason));
         }
-        // Only a body can be held and decoded later.
+        // For an HA pair, buffer the request of a standby replica, or let the elected replica fill the gap
+        // since a failover. A push with its own decoder has no body that could be decoded later.
         match replica.filter(|_| push.decoder.is_none()) {
             Some(replica) if replica.is_accepted => fill_gap(context, push, &replica).await,
             Some(replica) => {
@@ -171,6 +172,7 @@ impl AdmittedRows for DecodedSamples {
             histograms: kept(all.histograms, rejected.histograms, duplicates.histograms),
             exemplars: kept(all.exemplars, rejected.exemplars, duplicates.exemplars),
         };
+        // For InfluxDB and Splunk senders, also report the samples that failed to overwrite a stored value.
         let ignored =
             if push.decoder.is_some() { overwrites::find_ignored(context, &batch).await } else { None };
         let (ignored, of_ignored) = ignored.unzip();

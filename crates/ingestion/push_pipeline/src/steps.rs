@@ -1,4 +1,11 @@
-//! The steps that take a push from its body to the store. They are the same for all signals.
+//! The steps that take a push from its body to the store. They are the same for all signals, and `take_steps`
+//! runs them in order:
+//!
+//! - `decode` decompresses, decodes and admits the body, and applies the ingest rules.
+//! - Decoding does no I/O, so the push is decoded again whenever something that it depends on has to be
+//!   settled: the names of OTLP processes, the election of an HA replica, or a correction of this server's
+//!   clock.
+//! - `append` checks the rate limits, stores the rows and builds the outcome.
 
 use crate::body::BodyLease;
 use crate::context::PushContext;
@@ -200,6 +207,8 @@ fn streams_above_rate(
     if admission.rates[signal].try_take(&push.tenant, limit, tokens, now_ns) {
         return Ok(Vec::new());
     }
+    // The tenant's limit is exceeded, but its reserve may still accept some streams. Streams whose policy has
+    // its own rate are left out of that check, so the positions must be mapped back to `batch`.
     let reserve = &admission.rate_reserve[signal];
     let Some(counted) = counted else { return Ok(reserve.refuse(batch, limit, now_ns)) };
     let refused = reserve.refuse(&batch.without_streams(&counted.others), limit, now_ns);

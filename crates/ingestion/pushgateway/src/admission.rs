@@ -61,7 +61,8 @@ impl Admission {
         })
     }
 
-    /// Decodes and admits `request`. An error leaves no trace in the group.
+    /// Decodes and admits `request`. If this returns an error, the group is not changed. A push that decodes
+    /// but is invalid is returned as `Ok`, with the error in `AdmittedPush::families`.
     pub fn admit(&mut self, request: &PushRequest, reserve: Reserve<'_>) -> Result<AdmittedPush> {
         let form = if self.limits.native_histograms_ingestion_enabled {
             HistogramForm::Both
@@ -107,6 +108,8 @@ impl Admission {
         self.intake.count(&self.effects);
     }
 
+    /// Checks the series of one metric family, and applies the ingest rules to them. One rejected series
+    /// fails the whole family.
     fn family(&mut self, name: &str, pushed: PushedFamily, reserve: Reserve<'_>) -> Result<Family> {
         let is_repaired =
             |labels: LabelsRef<'_>| self.intake.repairs_series(&self.tenant, labels, &self.limits);

@@ -38,7 +38,8 @@ pub struct PushedFamily {
     pub series: HashMap<Labels, SampleValue>,
 }
 
-/// Decodes `body`. It is protobuf if there is a `protobuf` form for its histograms, and text otherwise.
+/// Decodes `body`, as protobuf if `protobuf` is set, and as text otherwise. `protobuf` also gives the form in
+/// which histograms are decoded.
 ///
 /// # Errors
 /// [`base::ErrorKind::Invalid`] for a damaged body, [`base::ErrorKind::Limit`] for too many series, and the errors of `reserve`.
@@ -89,6 +90,8 @@ impl Visitor<'_, '_> {
         let bound = if is_histogram { "le" } else { "quantile" };
         let names = ["_sum", "_count", "_bucket"].map(|suffix| format!("{name}{suffix}"));
         for labels in family.series.keys().cloned().collect::<Vec<_>>() {
+            // Adds a sibling series unless it exists, and returns its value. An empty `value_of_bound`
+            // removes the `le` or `quantile` label.
             let mut add = |name: &str, value_of_bound: &str, value: SampleValue| {
                 let labels = without_empty(
                     labels.iter().chain([("__name__", name), (bound, value_of_bound)]).collect(),
@@ -127,7 +130,8 @@ impl Visitor<'_, '_> {
         Ok(self.metrics.families.entry(name.to_owned()).or_default())
     }
 
-    /// The name of the family to which the series `name` belongs. Its lines need not follow each other.
+    /// The name of the family to which the series `name` belongs. For example, `x_sum` belongs to `x` if that
+    /// is a histogram or a summary. The lines of a family need not be adjacent.
     fn family_name<'n>(&self, name: &'n str) -> &'n str {
         let families = &self.metrics.families;
         let (stem, suffix) = name.rsplit_once('_').unwrap_or((name, ""));

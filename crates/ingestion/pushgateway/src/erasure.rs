@@ -45,7 +45,8 @@ impl Holder for GroupHolder {
 }
 
 impl GroupHolder {
-    /// One attempt to erase the series from the document. The result says whether the tenant has a document.
+    /// Makes one attempt to erase the series from the document. Returns whether the tenant has a document, or
+    /// `None` if the attempt must be repeated.
     async fn erase_document(&self, turn: Turn<'_>, erasure: &Erasure) -> Result<Option<bool>> {
         let Some(present) = self.documents.read(erasure.tenant().as_str()).await? else {
             return Ok(Some(false));
@@ -58,7 +59,7 @@ impl GroupHolder {
     }
 }
 
-/// The `document` without the series that `erasures` cover; `None` if it has none.
+/// Returns `document` without the series that `erasures` cover, or `None` if they cover none of its series.
 ///
 /// # Errors
 /// [`base::ErrorKind::Corrupt`].
@@ -91,7 +92,8 @@ impl Group {
         move |labels| later.iter().any(|erasure| erasure.rows.matches(labels.as_ref()))
     }
 
-    /// The group without the series that `erasures` cover; `None` if it has none. The result may have no parts.
+    /// Returns the group without the series that `erasures` cover, or `None` if they cover none of its
+    /// series. The result may have no parts.
     pub(crate) fn without(&self, erasures: &[Erasure]) -> Option<Self> {
         self.families().find(|family| {
             family.series.iter().map(|(labels, _)| labels).any(self.erased_by(family, erasures))

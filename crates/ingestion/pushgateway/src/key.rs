@@ -84,6 +84,7 @@ fn unescape(segment: &str) -> Result<String> {
         .into_owned())
 }
 
+/// Decodes one label of the path. If the `written` name ends with `@base64`, the value is in URL-safe base64.
 fn label(written: &str, value: String) -> Result<(String, String)> {
     let plain = written.strip_suffix("@base64").unwrap_or(written);
     let name = unescape_name(plain).unwrap_or_else(|| plain.to_owned());

@@ -196,6 +196,9 @@ impl Pushgateway {
         }
     }
 
+    /// Runs the worker of `tenant`. Each iteration answers the queued requests as one batch, and then samples
+    /// the groups if a round is due. The worker ends when its queue is empty and the tenant has no document
+    /// or belongs to another node.
     async fn work(self: Arc<Self>, tenant: Tenant, mut queue: mpsc::Receiver<Request>) {
         let mut worker = Worker::new(self.environment.clone(), tenant.clone());
         let pause = if self.environment.documents.are_in_directory() { Duration::ZERO } else { WRITE_PAUSE };
@@ -238,6 +241,7 @@ impl Pushgateway {
     }
 }
 
+/// Answers a batch of requests. All changes among them are stored together.
 async fn answer(worker: &mut Worker, requests: Vec<Request>) {
     let (mut changes, mut clients) = (Vec::new(), Vec::new());
     for request in requests {

@@ -75,7 +75,7 @@ impl StoredGroups {
         Ok(())
     }
 
-    /// Whether the first `update` has the groups that the previous owner has sampled last.
+    /// Whether the groups in `update`, the first one read, are those that the previous owner sampled last.
     async fn is_sampled_last(&self, update: &Update) -> Result<bool> {
         let groups = match &update.content {
             UpdateContent::Whole(document) => {
@@ -97,7 +97,9 @@ impl StoredGroups {
         environment.documents.change(tenant.as_str(), attempt).await
     }
 
+    /// Makes one attempt to commit `changes`. Returns `None` if the attempt must be repeated.
     async fn try_commit(&mut self, turn: Turn<'_>, changes: Arc<[Change]>) -> Result<Option<Commit>> {
+        // These changes are the worker's own maintenance, and do not come from a client.
         let is_own = matches!(&*changes, [Change::Expire(_) | Change::ApplyRules(_) | Change::Erase(_)]);
         let is_refreshed = turn.is_repeated() || !self.is_loaded;
         if is_refreshed {

@@ -36,7 +36,7 @@ pub struct Worker {
     /// Start of the last round of sampling.
     sampled_ns: i64,
     is_failing: bool,
-    /// Whether the store has answered for the samples of that round.
+    /// Whether the samples of the last round were stored, or were rejected only by a limit.
     has_sampled: bool,
     /// Ids of the ingest rules that have been applied to every stored version of the groups. A new worker knows of none, because its
     /// predecessor may have ended between applying a rule and erasing the versions from before it.
@@ -145,6 +145,8 @@ impl Worker {
         .await
     }
 
+    /// Expires old groups, applies new ingest rules, and writes a sample for every series. It then erases the
+    /// stored versions that may predate a rule.
     async fn sample(&mut self) -> Result<()> {
         let limits = (self.environment.limits)(&self.tenant);
         let expired = match limits.pushgateway_group_expiry.0 {

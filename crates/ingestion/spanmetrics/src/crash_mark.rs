@@ -28,6 +28,7 @@ enum State {
     Absent,
     /// The file contains the current boot id.
     Trusting,
+    /// The file is empty, unreadable or from another boot, so the journals may be incomplete.
     Distrusting,
 }
 

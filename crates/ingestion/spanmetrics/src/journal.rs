@@ -38,7 +38,8 @@ pub struct Update {
     needed: Vec<Generation>,
 }
 
-/// The journal of one tenant. It is changed under the lock of the tenant's metrics, and [`Files`] follow without that lock.
+/// The journal of one tenant. It is changed in memory under the lock of the tenant's metrics. The changes are
+/// written to its [`Files`] afterwards, without that lock.
 #[derive(Debug)]
 pub struct Journal {
     pub files: Arc<tokio::sync::Mutex<Files>>,

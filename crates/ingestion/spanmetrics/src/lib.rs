@@ -7,8 +7,8 @@
 //!                       └─▶ LateCounts ─────────────────────────┘
 //! ```
 //!
-//! In a cluster, the two spans of a request may arrive at different nodes. Spans without a counterpart move
-//! to the node where the spans of their trace meet ([`MeetingPlaces`]).
+//! In a cluster, the client span and the server span of a request may arrive at different nodes. Spans
+//! without a counterpart are forwarded to the node that pairs the spans of their trace ([`MeetingPlaces`]).
 //!
 //! Every stored span counts with its sampling weight when its push is acknowledged, so rates stay true whatever
 //! is deleted later. Memory is bounded

@@ -36,7 +36,7 @@ pub trait MeetingPlaces: Send + Sync {
     ) -> BoxFuture<'a, Result<Vec<u8>>>;
 }
 
-/// Group of a trace. The last byte of its id is random in all forms of ids.
+/// The group of a trace. It uses the last byte of the trace ID, which is random in every ID format.
 fn group(trace: &TraceId) -> usize {
     usize::from(trace[15]) % GROUPS
 }
@@ -77,7 +77,7 @@ impl SpanMetrics {
         }
     }
 
-    /// Takes spans that another node sent, because those of their traces meet here.
+    /// Receives spans that another node has forwarded because this node pairs the spans of their traces.
     ///
     /// # Errors
     /// [`base::ErrorKind::Invalid`] for a damaged message.

@@ -17,7 +17,7 @@ const RESERVE_PART: u64 = 5;
 /// Minimum number of series in a reserve. Each node of a cluster has a part of the limit, but sees all services.
 const RESERVE_SERIES_MIN: u64 = 6000;
 
-/// Kind of thing that a group of series counts. It decides on the reserves that the group may use.
+/// The kind of thing that a group of series counts. It determines which reserves the group may use.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Subject {
     /// Spans with the status error.
@@ -28,7 +28,7 @@ pub enum Subject {
     Connection,
     /// Requests of a service with an SLO.
     Slo,
-    /// Attributes of a resource, which are nothing but detail.
+    /// Attributes of a resource. They are only detail, so they get no reserve.
     Target,
 }
 

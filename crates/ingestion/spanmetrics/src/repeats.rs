@@ -1,4 +1,8 @@
 //! Detects spans that a sender resends because it did not receive the response to its push.
+//!
+//! Each attempt of a push makes a `Claim` with one hash for each of its streams. `CountedStreams::grant`
+//! gives each hash to the first attempt that claims it. `Claim::repeated` then lists the streams that were
+//! not granted, which must not be counted again.
 
 use base::{Error, Result};
 use hashbrown::{HashMap, HashSet};

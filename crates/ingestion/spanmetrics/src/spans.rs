@@ -45,7 +45,8 @@ impl<'a> ResourceLabels<'a> {
         Self { labels, service, shared_service: service.into(), access }
     }
 
-    /// The attribute with one of `names`, of the resource or, if it has none, of a span with `metadata`.
+    /// The value of the first of `names` that is present. Each name is looked up in the resource first, and
+    /// then in the span's `metadata`.
     pub fn attribute(&self, metadata: LabelsRef<'a>, names: &[String]) -> Option<&'a str> {
         names
             .iter()
@@ -121,6 +122,7 @@ pub fn observe(
         group.add(0, weight);
     }
     if settings.size {
+        // The size counter follows the call counter, so its index is 1 if calls are counted and 0 otherwise.
         group.add(usize::from(settings.calls), (row.body.len() + row.metadata.bytes().len()) as f64);
     }
     let seconds = span.duration_ns.max(0) as f64 / 1e9;
@@ -136,7 +138,9 @@ fn target_label(name: &str) -> Option<String> {
     (!is_identity && !name.is_empty()).then(|| label_name(name))
 }
 
-/// Adds the attributes of a resource as labels of a gauge, if there are any, and if `job` or `instance` tell it from others.
+/// Sets the `traces_target_info` gauge, whose labels are the attributes of a resource. Does nothing if the
+/// resource has no attributes besides those that make up `job` and `instance`, or if both of these labels are
+/// empty.
 pub fn observe_target(
     settings: &Settings,
     table: &mut SeriesTable,

@@ -22,7 +22,8 @@ pub struct Announcement {
 }
 
 impl Announcement {
-    /// Reads the field of a member's record; `None` for a release that announces nothing, or in another form.
+    /// Reads the field of a member's record. Returns `None` if the member's release announces nothing or uses
+    /// another format.
     pub fn decode(value: &Value) -> Option<Self> {
         Self::deserialize(value).ok()
     }
@@ -36,6 +37,8 @@ impl Announcement {
                 return serde_json::to_value(self).unwrap_or_default();
             }
         }
+        // It is still too large, so keep only the kind and the signals of each source, and remove the
+        // resulting duplicates.
         self.all_sources().for_each(|source| {
             let signals = std::mem::take(&mut source.feed.signals);
             *source = Source::new(source.kind, Feed { signals, ..Feed::everything() });

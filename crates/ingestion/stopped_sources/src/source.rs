@@ -51,7 +51,8 @@ impl Source {
         self.kind == other.kind && self.name == other.name
     }
 
-    /// Whether the `running` sources do the work of this one.
+    /// Whether the `running` sources do the work of this one: each of its tenants is served by a source with
+    /// the same kind and name. An empty name matches any name.
     pub(crate) fn is_taken_over(&self, running: &[&Self]) -> bool {
         let is_peer = |other: &&&Self| {
             let has_same_name = self.name == other.name || self.name.is_empty() || other.name.is_empty();

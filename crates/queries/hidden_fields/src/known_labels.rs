@@ -32,6 +32,7 @@ impl KnownLabels {
                 Some(masked) => masked.as_ref(),
                 None => self.add(label, mask(LabelsRef::from_canonical(label))),
             };
+            // The copy is started only at the first masked label, with all the labels before it.
             match (masked, &mut copy) {
                 (Some(masked), None) => copy = Some([&all[..start], masked.bytes()].concat()),
                 (masked, Some(copy)) => copy.extend_from_slice(masked.map_or(label, Labels::bytes)),

@@ -80,7 +80,8 @@ impl Masker {
         self.labels(LabelScope::Row, labels)
     }
 
-    /// Whether it is certain that the labels of logs in `bytes`, which are any number of canonical sets, have nothing to hide.
+    /// Whether a quick scan proves that `bytes` has nothing to hide. `bytes` holds any number of encoded
+    /// label sets. The result is always `false` for signals other than logs.
     pub fn are_clean_labels(&self, bytes: &[u8]) -> bool {
         self.signal.has_text_bodies()
             && text::is_clean(&self.rules, bytes)
@@ -136,7 +137,8 @@ impl Masker {
         }
     }
 
-    /// Other labels whose masked values appear in `label`.
+    /// The labels that store the same attribute as `label` with another type. Masking turns their values into
+    /// strings, which then appear in `label`.
     pub fn typed_labels(&self, label: &str) -> Vec<String> {
         match self.field_of(label) {
             (name, TextType::String) if self.signal.has_attribute_labels() => {
@@ -200,6 +202,7 @@ impl Masker {
         if strings.is_empty() {
             return Some(masked.to_owned());
         }
+        // A masked value that became a string is dropped if the attribute already has a string value.
         let mut builder = LabelsBuilder::from(masked);
         for (label, value) in strings.iter().filter(|(label, _)| masked.get(label).is_none()) {
             builder.set(label, value);

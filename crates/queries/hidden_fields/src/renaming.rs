@@ -125,6 +125,7 @@ pub(crate) fn possible_copies(fields: &[FieldName]) -> Vec<PossibleCopy> {
         .flat_map(|(field, stored)| field.names(DOCUMENTS).map(move |sent| Renaming { sent, stored }));
     let [service, namespace, instance] = OTLP_METRICS;
     let renamings = label_renamings(&DEFAULTS).chain(ids).chain([service, instance]);
+    // The `job` label contains the service namespace only if it has the form `namespace/name`.
     let namespace = PossibleCopy { renaming: namespace, fits: |job| job.contains('/') };
     let copies = renamings.map(with_any_value).chain([namespace]);
     // A rule for `labels` or `kubernetes` targets other members of these objects, so the rule's name must match the end of the path.

@@ -56,7 +56,7 @@ pub struct Rule {
     field_filter: Option<Regex>,
     /// Whether no pattern can reach from one field of a line into another.
     has_local_patterns: bool,
-    /// Key of the hashes that replace values. Only the one rule of a [`crate::Rewriter`] can have it.
+    /// Key of the hashes that replace values. Only the single rule of a [`crate::Rewriter`] can have a key.
     hash_key: Option<Box<Key>>,
 }
 

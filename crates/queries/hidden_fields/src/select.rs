@@ -91,6 +91,7 @@ impl MaskedStore {
     }
 }
 
+/// Rounds the average row size of `run` to a multiple of `ROW_BYTES_STEP`, and to at least one step.
 fn round_size(run: &mut RunStats) {
     let steps = (run.bytes / run.rows.max(1) + ROW_BYTES_STEP / 2) / ROW_BYTES_STEP;
     run.bytes = run.rows * steps.max(1) * ROW_BYTES_STEP;

@@ -1,4 +1,7 @@
-//! Logic on lists of matchers that must all match, which is the only condition on streams that a store knows.
+//! Boolean logic on conjunctions: lists of matchers that must all match. A conjunction is the only condition
+//! on streams that a store understands, so a policy with several selectors needs several selections.
+//! `disjoint` rewrites them so that no stream is read twice. For example, `{a="1"}` or `{b="2"}` becomes
+//! `{a="1"}` and `{b="2", a!="1"}`.
 
 use base::{Error, Result};
 use model::go_regex::GoRegex;
@@ -38,6 +41,8 @@ fn opposite(op: MatchOp) -> MatchOp {
 /// Result of `matcher` for all streams that match `known`; `None` if it may differ among them.
 fn outcome(known: &[Matcher], matcher: &Matcher) -> Option<bool> {
     known.iter().filter(|fact| fact.name == matcher.name && !fact.is_hint()).find_map(|fact| {
+        // A known matcher decides if it fixes the value, if it is the same matcher or its negation, or if it
+        // rules out the value that `matcher` compares with.
         if fact.op == MatchOp::Equal {
             Some(matcher.matches(&fact.value))
         } else if fact.value == matcher.value && [fact.op, opposite(fact.op)].contains(&matcher.op) {
@@ -63,7 +68,9 @@ pub fn and(known: &[Matcher], added: &[Matcher]) -> Option<Conjunction> {
     Some(all)
 }
 
-/// Returns disjoint conjunctions for the streams that match `kept` but not `removed`.
+/// Returns disjoint conjunctions for the streams that match `kept` but not `removed`. Each one fails a
+/// different matcher of `removed`, and passes those before it. For example, removing `{a="1", b="2"}` from
+/// `{}` gives `{a!="1"}` and `{a="1", b!="2"}`.
 fn subtract(mut kept: Conjunction, removed: &[Matcher]) -> Result<Vec<Conjunction>> {
     let Some(both) = and(&kept, removed) else { return Ok(vec![kept]) };
     let mut parts = Vec::new();

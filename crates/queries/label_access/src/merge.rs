@@ -42,6 +42,7 @@ impl Merge {
                 Some(Err(error)) => return Poll::Ready(Some(Err(error))),
                 Some(Ok(mut run)) => {
                     self.sources[at].1 = run.bound_ns;
+                    // The merged stream can only promise the bound of the source that has advanced least.
                     run.bound_ns = self.last().map_or(run.bound_ns, |(_, bound_ns)| bound_ns);
                     return Poll::Ready(Some(Ok(run)));
                 }

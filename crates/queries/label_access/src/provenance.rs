@@ -86,6 +86,7 @@ impl Policy {
                 .as_ref()
                 .filtered(|name, _| !rule.rule_labels.iter().any(|set| set.as_bytes() == name));
             self.permits(Signal::Sample, of_series.as_ref())
+                // Masking an arbitrary value shows whether the label is hidden by name.
                 && rule.rule_labels.iter().all(|name| self.hidden().mask_value(name, "x") == "x")
         };
         // A template can put a hidden label into a sentence, where no mask finds it.

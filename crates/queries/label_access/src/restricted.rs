@@ -48,6 +48,7 @@ impl RestrictedSelect {
         merge(parts.into_iter().map(source).collect(), selection.direction, selection.range)
     }
 
+    /// Calls `read` once for each disjoint condition of the policy, and concatenates the results.
     fn list<'a, T: Send + 'a>(
         &self,
         query: &StreamQuery,

@@ -1,4 +1,10 @@
-//! Meaning of a policy's matcher in each signal, where one label has several spellings and types.
+//! Translates a policy's matcher to the stored labels of each signal, where one label has several spellings
+//! and types.
+//!
+//! For example, `namespace` is stored as `namespace` or `k8s_namespace_name` in logs and metrics, and as
+//! `resource.k8s.namespace.name` or `resource.namespace` in spans (`stored_names`). A matcher that requires
+//! the label is tested on the first spelling that a stream has (`alternatives`). A matcher that accepts a
+//! missing label, such as `namespace!="x"`, must hold for all spellings (`exclusion`).
 
 use crate::conjunction::{Conjunction, literal_values, renamed};
 use base::Result;
@@ -58,6 +64,7 @@ pub fn alternatives(signal: Signal, matcher: &Matcher) -> Result<Vec<Conjunction
         return Ok(vec![exclusion(signal, matcher)?]);
     }
     let names = stored_names(signal, &matcher.name);
+    // Each stored label, and whether it can hold a value that passes the matcher.
     let mut labels: Vec<(String, bool)> = names.iter().map(|name| (name.clone(), true)).collect();
     if signal.has_attribute_labels() {
         let matches_bool = matcher.matches("true") || matcher.matches("false");

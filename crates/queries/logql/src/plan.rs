@@ -141,7 +141,8 @@ impl Plan {
     /// Plans `expr`.
     ///
     /// # Errors
-    /// [`base::ErrorKind::Invalid`] for an expression that cannot be evaluated.
+    /// [`base::ErrorKind::Invalid`] for an expression that cannot be evaluated; [`base::ErrorKind::Bug`] for
+    /// a number as the argument of a vector function, which Loki answers with status 500.
     pub fn new(expr: Expr) -> Result<Self> {
         match expr {
             Expr::Log(log) => Ok(Self::Log(log)),

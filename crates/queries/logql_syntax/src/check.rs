@@ -11,7 +11,7 @@ fn refuse<T>(message: &str) -> Result<T> {
     Err(parse_error(Position::NOWHERE, message))
 }
 
-/// Rejects a selector that matches streams without any of its labels: at least one matcher must reject the
+/// Rejects a selector that would match a stream with none of its labels. At least one matcher must reject the
 /// empty value.
 pub fn matchers(matchers: &[Matcher]) -> Result<()> {
     if matchers.iter().all(Matcher::matches_empty) { Err(selects_everything_error()) } else { Ok(()) }

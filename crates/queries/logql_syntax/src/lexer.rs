@@ -170,6 +170,8 @@ impl<'t> Lexer<'t> {
         function.or_else(|| Word::from_text(&lower).map(Token::Word)).unwrap_or(Token::Identifier(name))
     }
 
+    /// Reads an operator or punctuation mark. A two-character operator such as `|=` takes precedence over its
+    /// first character.
     fn sign(&mut self, sign: &'t str) -> Token<'t> {
         if let Some(next) = self.scanner.rest().chars().next() {
             let both = Word::from_text(&format!("{sign}{next}"));

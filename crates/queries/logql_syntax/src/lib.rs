@@ -25,8 +25,8 @@ pub use print::grouping_text;
 
 /// Parses a query and checks all rules that do not depend on data.
 ///
-/// Stages are not compiled, as in Loki. An invalid regular expression, template or address is reported when
-/// lines are read, and not at all if no stream matches.
+/// Stages are not compiled, as in Loki. So an invalid template, an invalid address, or an invalid regular
+/// expression in a line filter is reported only when lines are read, and not at all if no stream matches.
 ///
 /// # Errors
 /// [`base::ErrorKind::Invalid`] with Loki's message, such as `parse error at line 1, col 5: …`.

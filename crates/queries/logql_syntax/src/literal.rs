@@ -13,8 +13,8 @@ pub fn write_fixed(value: f64) -> String {
     go::format_float(value, b'f', 6)
 }
 
-/// Formats `value` as Go does: as short as possible, with an exponent from 21 digits on. Values without a literal, such as NaN, are written
-/// as an expression such as `(0 / 0)`.
+/// Formats `value` as Go does: as short as possible, with an exponent if its magnitude is below 1e-4 or at
+/// least 1e21. Values without a literal, such as NaN, are written as an expression such as `(0 / 0)`.
 pub fn write(value: f64) -> String {
     if value.is_nan() {
         return "(0 / 0)".to_owned();

@@ -250,6 +250,8 @@ impl<'a> Planner<'a> {
         Evaluation { expr: Arc::new(expr), steps, sees_resets: self.sees_resets }
     }
 
+    /// The windows of a selector or subquery. With `@`, there is a single step at time 0, and `shift_ns` is
+    /// the absolute time.
     fn windows(&self, modifiers: &Modifiers, range_ns: i64, need: Need) -> Result<Windows> {
         let steps = if modifiers.at.is_some() { Steps::instant(0) } else { self.steps };
         Ok(Windows { steps, shift_ns: selector_time_ns(modifiers, self.query, 0)?, range_ns, need })

@@ -1,9 +1,12 @@
 //! Evaluation of PromQL queries over the samples of any [`model::Select`].
 //!
-//! A query is evaluated for one batch of steps after the other (`batches`). First the planned scans of a batch are read (`fetch`),
-//! without the samples that no step needs (`pruning`). Then the syntax tree is evaluated on the compute pool, for all steps of the
-//! batch at once (`evaluator`), after its heavy leaves were evaluated on all threads (`parts`). Vector matching, grouping, quantiles
-//! and extrapolation are shared with LogQL ([`query_shared::eval`]).
+//! A query is evaluated one batch of steps at a time (`batches`). For each batch:
+//!
+//! - The planned scans are read (`fetch`), without the samples that no step needs (`pruning`).
+//! - The expensive leaves of the syntax tree are evaluated on all threads (`parts`).
+//! - The rest of the tree is evaluated for all steps of the batch at once (`evaluator`).
+//!
+//! Vector matching, grouping, quantiles and extrapolation are shared with LogQL ([`query_shared::eval`]).
 //!
 //! Like in Prometheus 3, functions such as `rate` drop the metric name only at the end of the query. So an aggregation
 //! over `rate(x[5m])` can still group by the name.

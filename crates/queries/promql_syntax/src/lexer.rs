@@ -307,7 +307,7 @@ impl<'t> Lexer<'t> {
     }
 }
 
-/// Returns the operator or punctuation of one character that is valid in every mode.
+/// Returns the operator or punctuation that consists of the single character `c`.
 fn sign(c: char) -> Option<Word> {
     Some(match c {
         ',' => Word::Comma,

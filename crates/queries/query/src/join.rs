@@ -138,6 +138,11 @@ impl Stores {
         self.traces().with_joins(self.joins(Some(scope))).with_memory(scope.budget.clone())
     }
 
+    /// Evaluates the joined query of `join` to its set of values. `outer` is the time range of the enclosing
+    /// query, and `tested` holds the traces that reach a join by trace.
+    ///
+    /// A log query supplies the values of its lines, and a span query those of its spans. A table or a metric
+    /// query supplies the label values of its results.
     async fn evaluate_keys(
         &self,
         join: &Join,
@@ -200,7 +205,8 @@ impl Stores {
         Ok(keys)
     }
 
-    /// Labels of the cells of a table, as series without points. Only `| limit` limits its rows.
+    /// Returns the labels of a table's cells, as series without points. The number of rows is limited only by
+    /// a `| limit` stage.
     async fn table_cells(&self, text: &str, range: TimeRange, scope: &JoinScope<'_>) -> Result<JoinedSeries> {
         let steps = Steps { start_ns: range.start_ns, end_ns: range.end_ns, step_ns: range.length_ns() };
         let query = self.range_query(text, steps, scope, self.clock.now_ns());
@@ -368,8 +374,8 @@ fn metric_query(text: &str, steps: Steps, scope: &JoinScope<'_>) -> Result<Metri
     })
 }
 
-/// Rejects a time range over which `query` could not be run alone, or which is longer than
-/// `max_query_length`.
+/// Rejects a time range that is longer than `max_query_length`. For TraceQL, it also applies the limit that
+/// `query` would have if it were run alone.
 fn check_range(query: &JoinedQuery, range: TimeRange, limits: &Limits) -> Result<()> {
     limits::check_length(limits, range.start_ns, range.end_ns)?;
     if query.language != Language::TraceQl {

@@ -51,7 +51,8 @@ impl QueryStats {
     }
 }
 
-/// Whether `range` is long enough to be divided into slices of `slice_ns`. A chart of one day reads a little more than a day.
+/// Whether `range` is more than a quarter longer than `slice_ns`, and is therefore divided into slices. The
+/// margin is there because a chart of one day reads a little more than a day.
 pub fn exceeds_slice(range: TimeRange, slice_ns: i64) -> bool {
     range.length_ns() > slice_ns.saturating_add(slice_ns / 4)
 }
@@ -88,8 +89,9 @@ pub fn check_scanned_bytes(stats: &ScanStats, limits: &Limits) -> Result<()> {
     check_split_bytes(scanned_bytes(stats), limits)
 }
 
-/// Maximum number of bytes that one split of a query may scan. Loki applies `max_querier_bytes_read` to each shard of a split, so
-/// a limit that admits a full shard rejects nothing.
+/// Maximum number of bytes that one split of a query may scan, or `None` for no limit. Loki applies
+/// `max_querier_bytes_read` to each shard of a split, so a value of `SHARD_BYTES_MAX` or more never rejects a
+/// query.
 pub fn split_bytes_max(limits: &Limits) -> Option<u64> {
     Some(limits.max_querier_bytes_read.0).filter(|limit| (1..SHARD_BYTES_MAX).contains(limit))
 }

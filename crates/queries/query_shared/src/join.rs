@@ -40,7 +40,8 @@ pub struct JoinedQuery {
 }
 
 impl JoinedQuery {
-    /// Time range that this query reads if the outer query reads `range`. A span that reaches further is looked up in key indexes.
+    /// Time range that this query reads if the outer query reads `range`. A join by trace widens the range by
+    /// `LONG_SPAN_NS`; spans that extend even further are looked up in the key indexes.
     pub fn range(&self, range: TimeRange) -> TimeRange {
         range.widened(if self.is_by_trace { LONG_SPAN_NS } else { 0 })
     }
@@ -78,7 +79,8 @@ impl Join {
         self.field.as_deref().or((!self.query.is_by_trace).then_some(&self.label))
     }
 
-    /// Whether it is known that nothing passes.
+    /// Whether the join is known to reject every value: it is not negated, and the joined query returned no
+    /// values.
     pub fn passes_nothing(&self) -> bool {
         !self.is_negated && self.keys.as_ref().is_some_and(|keys| keys.is_empty())
     }
@@ -141,7 +143,8 @@ pub trait Joiner: Send + Sync {
         scope: JoinScope<'a>,
     ) -> BoxFuture<'a, Result<Keys>>;
 
-    /// Series of a metric query at `steps`, with labels as metrics have them.
+    /// Evaluates a metric query at `steps`, and returns its series with their labels in the form that metrics
+    /// use.
     fn series<'a>(
         &'a self,
         query: &'a JoinedQuery,
@@ -183,7 +186,8 @@ impl Joins {
     }
 }
 
-/// Error for a join where rows are tested as they come, or where there is only one store.
+/// Error for a join where joins are not available: where rows are tested on arrival, or where there is only
+/// one store.
 pub fn unsupported() -> Error {
     Error::invalid(
         "a join needs the stored data of a time range: use it in queries and rules, not in a live tail, a \

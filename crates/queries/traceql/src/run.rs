@@ -243,7 +243,8 @@ fn groups(spans: &[OriginSpan<'_>], marks: &[bool], span_ids: SpanIds) -> Vec<Sc
         let new = || ScopeSpans { origin: (*origin).clone(), spans: Vec::new() };
         groups.entry(std::ptr::from_ref(*origin)).or_insert_with(new).spans.push(span);
     }
-    // Spans that were read separately have equal origins in several places.
+    // The groups above are keyed by the address of the origin. Spans that were read separately can have equal
+    // origins at different addresses, so these groups are merged.
     let mut merged: Vec<ScopeSpans> = Vec::new();
     for (_, group) in groups {
         match merged.iter_mut().find(|known| known.origin == group.origin) {

@@ -42,7 +42,8 @@ impl SpanFilter {
         self.parsed.whole_streams()
     }
 
-    /// Tells for each of `rows`, which are spans of a stream with `labels`, whether it passes. Damaged rows do not.
+    /// Returns for each of `rows`, which are spans of a stream with `labels`, whether it passes. If any row
+    /// is damaged, none passes.
     pub fn matches(&self, labels: LabelsRef<'_>, rows: &RowColumns) -> Vec<bool> {
         let may_match = |prefilter: &Prefilter| prefilter.matchers.iter().all(|m| m.matches_labels(labels));
         let columns =

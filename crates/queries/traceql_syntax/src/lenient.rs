@@ -1,8 +1,11 @@
 //! Conditions of unfinished queries.
 //!
-//! While a user types a query, clients ask for the values of an attribute among the spans that the query selects so
-//! far. A condition that is too strict would hide values, so parts that are unfinished restrict nothing. An attribute
-//! alone counts as unfinished, because its comparison is probably still to come.
+//! While a user types a query, clients ask for the values of an attribute among the spans that the query
+//! selects so far. A condition that is too strict would hide values, so parts that are unfinished restrict
+//! nothing. An attribute alone counts as unfinished, because its comparison is probably still to come.
+//!
+//! If the query does not parse, its filter is split at `&&` and `||`, and each part is parsed on its own. `{
+//! .a = 1 && .b = ` gives the condition `.a = 1`, whereas `{ .a = 1 || .b = ` gives none.
 
 use super::ast::{
     Expr, FieldBinary, FieldExpr, FieldOp, Form, Literal, MetricsExpr, Pipeline, SpansetExpr, SpansetOp,
@@ -131,6 +134,8 @@ fn joined_conditions(
     tokens: &[TokenEnd<'_>],
     nesting: usize,
 ) -> Option<FieldExpr> {
+    // `operator` precedes the current part, `open` counts unclosed parentheses, and `first` is the index of
+    // the part's first token. The extra round after the last token ends the last part.
     let (mut joined, mut operator, mut open, mut first) = (None, Word::And, 0usize, 0);
     for at in 0..=tokens.len() {
         let word = match tokens.get(at) {

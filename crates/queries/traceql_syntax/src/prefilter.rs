@@ -124,6 +124,8 @@ pub fn filter_prefilters(filter: &FieldExpr) -> Vec<Prefilter> {
     conjunctions(filter).into_iter().map(prefilter).collect()
 }
 
+/// Concatenates the prefilters of all filters. If there are too many, or one of them accepts every span, the
+/// result is the single prefilter that accepts every span.
 fn any_of(filters: Vec<Vec<Prefilter>>) -> Vec<Prefilter> {
     let all = filters.concat();
     if all.len() > PREFILTERS_MAX || all.contains(&Prefilter::default()) {
@@ -139,6 +141,7 @@ fn conjunctions(expr: &FieldExpr) -> Vec<Conjunction> {
     match expr {
         FieldExpr::Binary(binary) if binary.op == FieldOp::And => {
             let (left, right) = (conjunctions(&binary.left), conjunctions(&binary.right));
+            // Ignoring one side of `&&` only lets more spans pass.
             if left.len() * right.len() > PREFILTERS_MAX {
                 return left;
             }
@@ -183,8 +186,9 @@ fn alternatives(expr: &FieldExpr) -> Vec<&FieldExpr> {
     found
 }
 
-/// Joins the alternatives that each compare one label with a value into one regular expression for each label, and leaves out
-/// repeated ones. Grafana's search form writes `a="x" || a="y" || …` for a choice of values.
+/// Merges equality conditions on the same label into one regular expression, and removes duplicates among the
+/// other alternatives. For example, `a="x" || a="y"` becomes `a=~"x|y"`. Grafana's search form writes such
+/// chains for a choice of values.
 fn merge_values(either: Vec<Conjunction>) -> Vec<Conjunction> {
     let mut merged: Vec<Conjunction> = Vec::new();
     let (mut of_streams, mut of_rows) = (ValuesByLabel::new(), ValuesByLabel::new());
@@ -213,7 +217,7 @@ fn merge_values(either: Vec<Conjunction>) -> Vec<Conjunction> {
     merged
 }
 
-/// Regular expressions for single values, by the name of their label.
+/// The values to match, escaped for a regular expression, by label name.
 type ValuesByLabel = BTreeMap<String, Vec<String>>;
 
 /// Alternatives of `field = value` or `value = field`; `None` if storage cannot check it.

@@ -49,7 +49,8 @@ impl ParsedSpanFilter {
         let [Stage::Spansets(SpansetExpr::Filter(filter))] = self.pipeline.stages.as_slice() else {
             return None;
         };
-        // The other alternatives are for attributes that are arrays.
+        // The first prefilter compares the attributes as strings. The others cover attributes that are
+        // arrays.
         let matchers = self.prefilters.first()?.matchers.as_slice();
         let is_exact = resource_condition_count(filter)? == matchers.len()
             && !matchers.iter().any(Matcher::matches_empty);

@@ -161,8 +161,9 @@ fn loki_endpoints() -> Table {
         .admit(AnyPolicy)
 }
 
-/// Management of rules, below `/loki/api/v1/rules` and `/api/prom/rules`, and below `/prometheus/config/v1/rules` and
-/// `/config/v1/rules`. Each pair has rules of its own.
+/// Management of rules. Loki's API is below `/loki/api/v1/rules` and `/api/prom/rules`, and Mimir's below
+/// `/prometheus/config/v1/rules` and `/config/v1/rules`. `origin` names the API, and each API sees only the
+/// groups that were created through it.
 fn rule_endpoints(origin: Origin) -> Table {
     Table::new()
         .route("/", get(manage::all))
@@ -420,7 +421,7 @@ fn trefoil_queries() -> Table {
         .admit(AnyPolicy)
 }
 
-/// Expected findings, and the states of errors.
+/// Endpoints that mark findings as expected, and that set the state of errors or merge them.
 fn mark_endpoints() -> Table {
     Table::new()
         .route("/trefoil/api/v1/findings/expected", get(marks::list_expected))
@@ -687,7 +688,8 @@ fn ruler_endpoints(context: &Context, queue: &QueryQueue) -> Table {
     rules.merge(alerts).merge(linked_pages()).merge(queued(ingest_preview(), queue))
 }
 
-/// Returns two tables of the main port: its endpoints without the pushes of rows, and the endpoints that call those internally.
+/// Returns two tables for the main port. The first has all ordinary endpoints except those of
+/// `push_endpoints`. The second has the exports and MCP tools, which call the other endpoints internally.
 fn tables(context: &Context) -> (Table, Table) {
     let queue = QueryQueue::new(context);
     let of_role = |role, table: Table| table.map(|router| on_role(context.cluster(), role, router));
@@ -720,7 +722,7 @@ pub fn http(context: &Context, prefix: &str) -> Router {
     main_port(context, prefix).0
 }
 
-/// Service of the main port, with `prefix` before every path, and the guards of its rows.
+/// Service of the main port, with `prefix` before every path, and the guards of its routes.
 pub fn main_port(context: &Context, prefix: &str) -> (Router, Guards) {
     process::register_build_info(context);
     let (endpoints, callers) = tables(context);

@@ -117,6 +117,8 @@ impl Server {
             (!endpoint.is_empty()).then(|| with_host(endpoint, host))
         };
         let otlp = &receivers.otlp.protocols;
+        // The address of an OTLP port from the `server` section; `None` if the port is 0, or if the
+        // receiver's own endpoint already uses it.
         let otlp_port = |receiver: &ReceiverConfig, port: u16| {
             let is_open = port != 0 && port_of(&receiver.endpoint) != Some(port);
             is_open.then(|| listen::address(host, port))

@@ -60,7 +60,8 @@ struct Ingester {
     zone: String,
 }
 
-/// `GET /cluster/status`
+/// `GET /cluster/status`. With `wait=N` it polls for up to N seconds, until the cluster is healthy or its
+/// only problem is lost blocks.
 pub async fn status(State(context): State<Context>, params: Params) -> HttpResult {
     let wait = match params.get("wait") {
         "" => Duration::ZERO,
@@ -132,7 +133,7 @@ pub async fn forget(_: Administrator, State(context): State<Context>, params: Pa
             "the parameter node is missing: name the member that is gone for good",
         )),
         node if context.cluster().forget(node).await? => Ok(StatusCode::NO_CONTENT.into_response()),
-        // A status of 404 would mean that the server has no such call.
+        // The status is not 404, because clients would conclude that the server lacks this endpoint.
         node => Err(HttpError::bad_request(format!(
             "no member is called {node:?}, or it is already forgotten; `trefoil cluster status` lists the missing ones"
         ))),
@@ -167,7 +168,7 @@ pub async fn confirm_loss(_: Administrator, State(context): State<Context>, para
         false if node.is_none() => Err(HttpError::bad_request(
             "no data is lost; a damaged block counts as lost once its object is deleted",
         )),
-        // A status of 404 would mean that the server has no such call.
+        // The status is not 404, because clients would conclude that the server lacks this endpoint.
         false => Err(HttpError::bad_request(format!(
             "no data of an ingester called {:?} is missing; `trefoil cluster status` lists the ingesters with missing data",
             node.unwrap_or_default()

@@ -1,4 +1,5 @@
-//! `/distributor/ha_tracker`: which of several Prometheus servers with the same targets is chosen.
+//! `/distributor/ha_tracker`: shows the elected replica of each group of Prometheus servers that scrape the
+//! same targets.
 
 use crate::page::{escape, page};
 use api_common::context::Context;

@@ -20,7 +20,8 @@ pub async fn get(_: Administrator, State(context): State<Context>, params: Param
         .map_err(|reason| HttpError::bad_request(format!("invalid retention: {reason}")))?;
     let missing = || HttpError::new(StatusCode::NOT_FOUND, "this server has no retention");
     let reporter = context.services().retention.as_ref().ok_or_else(missing)?;
-    // Flush first: freshly imported old rows are not in a block yet. The next run would skip them, but a new retention would affect them.
+    // For a proposed retention, flush first, because recently imported old rows are not in a block yet. The
+    // next retention run would skip them, but the new retention would affect them later.
     let flushed = if proposed.is_set() { context.flush(None).await } else { Ok(()) };
     let mut report = reporter.report(&proposed).await?;
     if let Err(error) = flushed {

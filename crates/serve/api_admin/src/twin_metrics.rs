@@ -28,7 +28,8 @@ const BUILD: &[(&str, &str)] =
 const ALERTMANAGER: &[(&str, &str)] = &[("alertmanager", "alertmanager")];
 const MEMBER: &[(&str, &str)] = &[("name", "name"), ("state", "state")];
 
-/// All twin metrics.
+/// All twin metrics. An entry starts from `of(twin, source)`. `with` sets its labels, `in_store` restricts
+/// the source to one signal, and `largest` takes the maximum of the source series instead of their sum.
 pub const TWINS: &[Twin] = &[
     with(BUILD, largest(of("prometheus_build_info", "cortex_build_info"))),
     // Rules.

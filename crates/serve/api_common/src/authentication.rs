@@ -1,4 +1,9 @@
 //! Authentication: finds the sender of a request by its token, its cookie or the header of a proxy.
+//!
+//! On a server with sign-in, `authenticate` first looks for a person's `Proof`. On the main port it comes
+//! from a trusted proxy or the session cookie (`proof_of_browser`). On the cluster port it comes from the
+//! node that forwarded the request (`proof_of_node`). Without a proof, `by_header` checks the `Authorization`
+//! header for a personal token, an access token of the identity provider, or a service token, in this order.
 
 use crate::client_address::ClientAddress;
 use crate::context::{Access, Context};
@@ -56,7 +61,8 @@ impl From<Rejection> for HttpError {
     }
 }
 
-/// Finds the sender of `request`. Afterwards its header `Authorization` alone identifies the sender to other nodes.
+/// Finds the sender of `request`. Also rewrites its `Authorization` header, so that this header alone
+/// identifies the sender if the request is forwarded to another node.
 ///
 /// # Errors
 /// The request has no valid credentials, or they cannot be checked now.
@@ -65,7 +71,8 @@ pub async fn authenticate(context: &Context, request: &mut Parts) -> Result<Call
         set_authorization(&mut request.headers, authorization);
     }
     let access = context.access();
-    // A token of this server is an explicit choice. Other credentials in the header may be meant for the proxy.
+    // A token issued by this server takes precedence over cookies and proxy headers. Any other credentials in
+    // the header may be meant for the proxy, so they do not.
     let has_token =
         credentials(&request.headers).is_some_and(|(_, secret)| secret.starts_with(base::secret::PREFIX));
     let Some(sign_in) = &access.sign_in else {

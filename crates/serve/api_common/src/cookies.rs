@@ -89,7 +89,8 @@ impl<'a> Cookie<'a> {
     }
 }
 
-/// Names and values of the cookies in a request. Other applications may have set cookies that are no text.
+/// Names and values of the cookies in a request. Cookies that are not UTF-8, which other applications may
+/// have set, are skipped.
 fn pairs(headers: &HeaderMap) -> impl DoubleEndedIterator<Item = (&str, &str)> {
     let pairs = headers
         .get_all(header::COOKIE)

@@ -1,5 +1,5 @@
-//! The health of an installation. The status, the exit code of its command, the UI and the built-in alerts all follow from one list
-//! of problems.
+//! The health of an installation. The cluster status, the exit code of the status command, the UI and the
+//! built-in alerts are all derived from one list of problems.
 
 mod guides;
 

@@ -1,4 +1,4 @@
-//! Queries that servers written in Go accept in a URL, and hyper does not.
+//! Supports URL queries that Go's HTTP server accepts but hyper rejects.
 //!
 //! - hyper rejects URLs from 64 KiB on, but dashboards with many selected values send longer ones, because Grafana queries logs with
 //!   GET.
@@ -97,6 +97,7 @@ fn with_query_in_header(line: &[u8]) -> Option<Vec<u8>> {
         return None;
     }
     let secret = SECRET.as_bytes();
+    // `version` still ends with the line break of the request line, so the new header starts on its own line.
     let parts = [method, b" ", path, b" ", version, QUERY_HEADER.as_bytes(), b": ", secret, query, b"\r\n"];
     Some(parts.concat())
 }

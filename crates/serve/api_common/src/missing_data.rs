@@ -1,5 +1,9 @@
-//! Responses that may lack data. A handler reads incomplete data only through its request's [`MissingData`]. [`answer`] wraps every
-//! handler, and lets the response pass only if the handler has reported every reason why data may be missing.
+//! Responses that may lack data. A handler reads incomplete data only through its request's [`MissingData`].
+//! [`answer`] wraps every handler, and lets the response pass only if the handler has reported every reason
+//! why data may be missing.
+//!
+//! A *doubt* is weaker than a reason: a node does not answer, and data is missing only if that node is
+//! partitioned rather than dead. Doubts become warnings and never fail a request.
 
 use crate::error::HttpError;
 use axum::extract::{FromRequestParts, Request};

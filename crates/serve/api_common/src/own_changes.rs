@@ -105,6 +105,8 @@ impl OwnChanges {
             let text = format!("{name} began to {} {}", rule.action, rule.signal);
             all.extend(list.saved_ns(&rule.name).into_iter().map(|at_ns| RecordedChange {
                 matchers: matchers.clone(),
+                // A log rule affects only some lines of its streams if it samples, or if stages follow its
+                // stream selector.
                 is_partial: signal.has_text_bodies()
                     && (rule.action == "sample" || !rule.selector.trim_end().ends_with('}')),
                 ..change(OwnChangeKind::IngestRule, tenant, vec![signal], at_ns, text.clone())

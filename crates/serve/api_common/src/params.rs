@@ -80,7 +80,7 @@ impl Params {
         Ok(TimeRange::new(start_ns, end_ns))
     }
 
-    /// [`Params::range`] for endpoints that reject an end before the start with the same text.
+    /// Like [`Params::range`], but rejects an end before the start.
     ///
     /// # Errors
     /// Also 400 for such a range.

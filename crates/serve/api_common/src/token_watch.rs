@@ -39,7 +39,8 @@ impl TokenWatch {
             Evidence::ServiceToken(token) => self.tokens.wait_until_invalid(token).await.into(),
             Evidence::Person(sign_in, proof) => loop {
                 tokio::time::sleep(WATCH_INTERVAL).await;
-                // Spawn the check, because it holds locks that all requests share, and a client that stops reading leaves this unpolled.
+                // The check holds locks that all requests share. It runs as its own task, because this future
+                // is not polled while a client has stopped reading, and would then keep these locks.
                 let (sign_in, proof) = (sign_in.clone(), proof.clone());
                 let check =
                     base::task::spawn_job("session_check", async move { sign_in.authenticate(&proof).await });

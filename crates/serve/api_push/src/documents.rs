@@ -96,6 +96,7 @@ impl DocumentPush {
         {
             return Err(PushError::new(status(blocked.status), blocked.reason.as_bytes()));
         }
+        // More lines were rejected than admission has reported, so ingest rules rejected the rest.
         if outcome.rejected > (rejections.count() - invalid) as u64 {
             return self.add_rejections_of_rules(context, rejections).await;
         }
@@ -132,7 +133,7 @@ impl DocumentPush {
     }
 }
 
-/// Checks the `document_*` limits. With a wrong one, every push of documents would be rejected.
+/// Validates the `document_*` limits. An invalid value would make every push of documents fail.
 ///
 /// # Errors
 /// [`base::ErrorKind::Invalid`], which names the entry.

@@ -107,7 +107,8 @@ fn asks_for_pipeline(params: &Params) -> bool {
     is_pipeline(params.get("pipeline").as_bytes())
 }
 
-/// Says that the documents of a request have passed no ingest pipeline. Shippers ignore the header, so the log says it too.
+/// Warns that the documents of a request were stored without the requested ingest pipeline. Shippers ignore
+/// the `Warning` header, so the first case in this process is also logged.
 fn warn_of_pipeline(response: &mut Response, tenant: &Tenant) {
     static LOGGED: Once = Once::new();
     LOGGED.call_once(|| {
@@ -161,7 +162,8 @@ async fn bulk(
                 })
                 .await?
         }
-        // Fluent Bit would drop items with 429 if another one succeeded.
+        // Fail the whole request instead of single items, because Fluent Bit drops items with status 429 if
+        // any other item succeeded.
         Err(error) => return Err(error),
     };
     let mut response = json_response(StatusCode::OK, answer);

@@ -103,7 +103,8 @@ async fn store(
         body["rejected"] = json!({"events": events, "samples": samples.rejected, "reason": reason});
     }
     if has_channel {
-        // Ids of different nodes must differ, and JavaScript must be able to hold them.
+        // The id is random so that ids of different nodes differ. It has 53 bits, which a JavaScript number
+        // holds exactly.
         body["ackId"] = json!(rand::random::<u64>() >> 11);
     }
     Ok(json_response(StatusCode::OK, body.to_string()))

@@ -97,7 +97,8 @@ impl Upload {
         result.map_err(|error| HttpError::from(error).into())
     }
 
-    /// Stores the log lines that `decode` finds in the message. It runs again if the clock of the server turns out to be behind.
+    /// Stores the log lines that `decode` finds in the message. `decode` runs a second time if the server's
+    /// clock turns out to be behind.
     ///
     /// # Errors
     /// The errors of `decode` and of [`push_pipeline::store`].

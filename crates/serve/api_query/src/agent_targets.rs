@@ -154,7 +154,8 @@ async fn ask_owner(
     request
         .headers_mut()
         .extend(headers.get(header::AUTHORIZATION).map(|value| (header::AUTHORIZATION, value.clone())));
-    // The other node rejects a header that names only the other tenants of the request.
+    // Forward the label policy only if it restricts this tenant. The other node would reject a policy header
+    // that names only the request's other tenants.
     if !tenants.policy(tenant).is_unrestricted() {
         for value in headers.get_all(LABEL_POLICY_HEADER) {
             request.headers_mut().append(LABEL_POLICY_HEADER, value.clone());

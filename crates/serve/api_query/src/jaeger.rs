@@ -70,7 +70,8 @@ pub async fn dependencies(request: QueryRequest) -> HttpResult {
 /// Calls between services in `range`, sorted.
 pub(crate) async fn calls(request: &QueryRequest, range: TimeRange) -> HttpResult<Vec<Dependency>> {
     let seconds = (range.length_ns() / SECOND_NS).max(1);
-    // `anchored` turns off the extrapolation, but holds all samples. In a long range that costs much and changes little.
+    // `anchored` turns off extrapolation, but keeps all samples in memory. Over a long range that is
+    // expensive and hardly changes the result.
     let modifier = if range.length_ns() <= DAY_NS { " anchored" } else { "" };
     let text = format!(
         "sum by (client, server) (increase(traces_service_graph_request_total[{seconds}s]{modifier}))"

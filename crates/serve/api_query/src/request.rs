@@ -173,7 +173,8 @@ impl QueryRequest {
         self.view(&|policy| self.context.stores()[signal].select(policy, &self.resources.pool))
     }
 
-    /// Like [`QueryRequest::store`], for requests about all stored data. The server's own streams match without being named.
+    /// Like [`QueryRequest::store`], for requests about all stored data. It includes the server's own streams
+    /// even if no matcher names them.
     pub fn store_with_own_streams(&self, signal: Signal) -> Arc<dyn Select> {
         let store = &self.context.stores()[signal];
         self.view(&|policy| store.select_with_own_streams(policy, &self.resources.pool))

@@ -32,7 +32,7 @@ const TENANT_IS_BUSY: Refusal = Refusal {
     advice: "retry when other queries of the tenant have ended; trefoil.query_memory sets the limit",
 };
 
-/// Bytes of a result that is encoded without another thread.
+/// Maximum size of a result that is encoded inline, without the compute pool.
 const SHORT_REPLY_BYTES: u64 = 16 << 10;
 
 /// Resources that all queries of a tenant share.

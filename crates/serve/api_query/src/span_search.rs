@@ -167,7 +167,8 @@ fn condition(scopes: &[&str], field: Option<&str>, name: &str, value: &str) -> S
 /// Builds the condition that the attribute `name` equals `value`. Search tags are untyped, so `500` matches both the number and the string.
 fn attribute_condition(name: &str, value: &str) -> String {
     let text = quoted(value);
-    // Answers show an array as JSON. TraceQL tests its elements one by one.
+    // Responses show an array attribute as JSON, so a searched value may be such an array. TraceQL compares
+    // single elements, so the condition requires each of them.
     if let Ok(elements) = serde_json::from_str::<Vec<serde_json::Value>>(value)
         && !elements.is_empty()
         && elements.iter().all(|one| one.is_string() || one.is_boolean() || one.is_i64() || one.is_f64())

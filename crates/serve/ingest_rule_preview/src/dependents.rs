@@ -1,4 +1,11 @@
-//! Finds the dashboards, rules and SLOs whose queries would get other data after the rules of a preview.
+//! Finds the dashboards, rules and SLOs whose queries would return different data under the previewed ingest
+//! rules.
+//!
+//! `find` collects the queries of the rule groups (`queries_of`) and dashboards (`dashboard::queries`). For
+//! each query, `worst_finding` extracts its selectors with the labels that it needs from them
+//! (`variables::selectors`). `effect::compare` then checks each selector against the *trial*, which holds the
+//! results of running the ingest rules on stored data. Queries that cannot be parsed or checked in time are
+//! listed as unanalysed.
 
 mod awaited;
 mod dashboard;
@@ -218,9 +225,12 @@ impl Finder<'_> {
         }
     }
 
+    /// Returns the most severe effect of the ingest rules on any selector of `query`, or `None` if it is not
+    /// affected.
     async fn worst_finding(&self, query: Query) -> Result<Option<Finding>> {
         let trial = self.trial.clone();
-        // Span metrics weigh the spans that sampling keeps.
+        // Span metrics weight the sampled spans to make up for the dropped ones, so sampling rules alone do
+        // not affect them.
         let follows_span_metrics = self.preview.rules.iter().any(|rule| rule.action != "sample");
         let compare = move || -> Result<Vec<_>> {
             let (mut findings, mut lacks_rows) = (Vec::new(), false);
@@ -245,7 +255,9 @@ impl Finder<'_> {
         let mut findings = self.preview.pool.run(compare).await??;
         for (finding, matchers) in &mut findings {
             if finding.ends {
-                // The query may also read streams that the rules do not select.
+                // The selector matches nothing in the trial any more. But it may also match streams that the
+                // rules do not select, so the query loses all its data only if all its streams are in the
+                // trial.
                 let is_in_trial =
                     |stats: &model::StreamStats| self.trial.streams.contains_key(&stats.stream.labels);
                 if self

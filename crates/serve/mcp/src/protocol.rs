@@ -107,6 +107,7 @@ pub fn reply<'a>(
     })
 }
 
+/// Replies to a single message. A notification (no `id`) and a client's response (no `method`) get no reply.
 async fn reply_to(message: &Value, headers: Option<Headers<'_>>, runner: &dyn Runner) -> Reply {
     let is_valid = message["jsonrpc"] == "2.0";
     let is_response = message.get("result").or(message.get("error")).is_some();
@@ -159,7 +160,8 @@ async fn reply_to(message: &Value, headers: Option<Headers<'_>>, runner: &dyn Ru
     Reply { status: 200, message: Some(json!({"jsonrpc": "2.0", "id": id, "result": result})) }
 }
 
-/// Whether a request is of [`STATELESS_VERSION`]. Rejects unknown revisions, and headers that contradict the request.
+/// Returns whether a request uses [`STATELESS_VERSION`]. Rejects unknown revisions, and headers that
+/// contradict the request.
 fn is_stateless(
     id: &Value,
     method: &str,
@@ -215,7 +217,8 @@ fn description(tool: &Tool) -> Value {
     })
 }
 
-/// Errors of tools are results, so that the model reads them and can correct its call.
+/// Converts the outcome of a tool to the result of `tools/call`. A tool's error is returned as a result
+/// rather than as a JSON-RPC error, so that the model reads it and can correct its call.
 fn call_result(result: Result<Value, ToolError>) -> Value {
     let content = |text: String| json!([{"type": "text", "text": text}]);
     match result {

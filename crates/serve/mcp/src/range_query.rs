@@ -1,4 +1,10 @@
-//! Queries over a time range, at a step that is short enough to show peaks.
+//! Runs queries over a time range, at a step that is short enough to show peaks.
+//!
+//! The API limits the points in a response, so the shortest possible step depends on the number of series. A
+//! query therefore runs twice. `coarse` runs it with a long step, which tells the caller how many series
+//! there are. `fine_series` then chooses a shorter step (`at_shortest_step`), queries the range in
+//! consecutive parts (`in_parts`) and joins the parts of each series (`merged`). TraceQL keeps the coarse
+//! step.
 
 use crate::answer::items;
 use crate::answer::series::{self, Series, Steps};
@@ -29,7 +35,8 @@ const WINDOW_STEPS_MAX: i64 = 240;
 pub async fn coarse(call: &Call<'_>, language: Language, query: &str, range: TimeRange) -> ToolResult {
     let step_seconds = series::step_seconds(range);
     let rest_ns = range.length_ns() % (step_seconds * SECOND_NS);
-    // The steps of PromQL count from the start, and the last one must be the end.
+    // PromQL counts its steps from the start. Moving the start forward by the remainder makes the last step
+    // fall on the end of the range.
     let shift_ns = if language == Language::Promql && rest_ns < range.length_ns() { rest_ns } else { 0 };
     at_step(call, (language, query), TimeRange::new(range.start_ns + shift_ns, range.end_ns), step_seconds)
         .await
@@ -61,8 +68,8 @@ async fn at_step(
     call.get_in(path, range, &params).await
 }
 
-/// Returns the series of a query within `range`, and adds notes about what their summary hides. `coarse_answer` comes from [`coarse`], and
-/// `series_count` determines the step.
+/// Returns the series of a query within `range`, and adds notes about anything that a summary of them would
+/// hide. `coarse_answer` comes from [`coarse`], and `series_count` determines the step.
 pub async fn fine_series(
     call: &Call<'_>,
     (language, query): (Language, &str),
@@ -162,10 +169,14 @@ async fn at_shortest_step(
         call.note(format!("each value covers {step_seconds}s; choose a shorter range to see shorter peaks"));
         return (all, step_seconds);
     }
+    // A request holds at most `request_steps` steps. `step_for(n)` is the shortest step with which `n`
+    // requests cover the range.
     let request_steps = (REQUEST_POINTS_MAX / series_count.max(1) as i64).clamp(1, REQUEST_STEPS_MAX);
     let step_for = |requests: i64| range.length_ns() / SECOND_NS / (request_steps * requests) + 1;
-    // These functions would mean something else in each request.
+    // These functions depend on the range of the request, so a query with one of them must not be split.
     let uses_range = ["start(", "end(", "range("].iter().any(|function| query.contains(function));
+    // Uses the step of a single request, but no more than `EXACT_STEP_SECONDS` unless that would take too
+    // many requests.
     let fine_seconds =
         step_for(1).min(EXACT_STEP_SECONDS).max(step_for(if uses_range { 1 } else { REQUESTS_MAX }));
     let fine_seconds = fine_seconds.max(longest_window_seconds(query) / WINDOW_STEPS_MAX);
@@ -192,6 +203,7 @@ fn longest_window_seconds(query: &str) -> i64 {
     windows.filter_map(|text| text.parse::<Period>().ok()).map(Period::ns).max().unwrap_or(0) / SECOND_NS
 }
 
+/// Queries `range` in consecutive requests of at most `request_steps` steps each, and joins the results.
 async fn in_parts(
     call: &Call<'_>,
     query: (Language, &str),

@@ -29,6 +29,7 @@ struct Occurrence {
 
 /// Finds the variables outside of strings and comments. A query that is already valid therefore never contains any.
 fn occurrences(text: &str) -> Vec<Occurrence> {
+    // `closing` is the byte that ends the current string or comment, and `None` outside of them.
     let (mut found, mut closing) = (Vec::new(), None);
     let mut bytes = text.bytes().enumerate();
     while let Some((at, byte)) = bytes.next() {
@@ -72,7 +73,8 @@ pub fn used(text: &str) -> Vec<Variable> {
     occurrences(text).iter().map(|occurrence| occurrence.variable).collect()
 }
 
-/// Replaces each variable by the nanoseconds that `length_ns` gives it.
+/// Replaces each variable with the duration that `length_ns` returns for it, such as `30s`. A variable whose
+/// name ends in `_ms` becomes a plain number of milliseconds.
 pub fn expand(text: &str, length_ns: impl Fn(Variable) -> i64) -> String {
     replace(text, |occurrence| match length_ns(occurrence.variable) / MS_NS {
         ms if occurrence.is_number => ms.to_string(),

@@ -1,4 +1,9 @@
-//! Sends the outbox to a server. Lines are sent until the server accepts them, or says that it never will.
+//! Sends the outbox (the agent's disk buffer) to a server. Data is retried until the server accepts it or
+//! rejects it permanently.
+//!
+//! `send_all` reads a batch of records, turns it into requests, and confirms the batch once all of them are
+//! finished. `send` retries one request with backoff until `meaning` finds a response final. `deliver` acts
+//! on that `Outcome`: it splits a request that timed out or was rejected, and sends the halves.
 //!
 //! Sending one request at a time keeps log lines in order. A retry has the same lines with the same
 //! timestamps, so the server drops the duplicates.
@@ -64,7 +69,8 @@ const LOGS: &str = "logs";
 const METRICS: &str = "metrics";
 const TRACES: &str = "traces";
 
-/// Part of the outbox that a client sends. Lines do not wait for a server that has trouble with metrics.
+/// The part of the outbox that a client sends. The parts are sent separately, so that logs are still
+/// delivered when a server fails on metrics.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum OutboxPart {
     /// Lines, and logs in OTLP.
@@ -129,7 +135,7 @@ impl OutboxPart {
         parts.into_iter().filter_map(|(part, is_wanted)| is_wanted.then_some(part))
     }
 
-    /// The part with requests of `protocol`.
+    /// Returns the part that holds the requests in `protocol`.
     pub fn of(protocol: Protocol) -> Self {
         if protocol == Protocol::OtlpLogs { Self::Lines } else { Self::Signals }
     }
@@ -280,7 +286,7 @@ impl Client {
         self.location.addresses()
     }
 
-    /// State of the server.
+    /// Returns the shared status of this client, which it updates while it runs.
     pub fn status(&self) -> Arc<Mutex<ClientStatus>> {
         self.status.clone()
     }
@@ -357,6 +363,8 @@ impl Client {
         if self.takes_old_lines.load(Ordering::Relaxed) && request.is_old(self.outbox.clock().now_ns()) {
             request.is_backfill = true;
         }
+        // A stack of the parts that remain to be sent. The second half of a split is pushed first, to keep
+        // the order.
         let mut open = vec![request];
         while let Some(mut request) = open.pop() {
             if self.channel.is_some() && request.encoded_bytes() > grpc::MESSAGE_BYTES_MAX {
@@ -554,7 +562,8 @@ impl Client {
         sent.await
     }
 
-    /// Posts `body` with the headers of its `protocol`.
+    /// Posts `body` once. `protocol` holds the headers that the protocol requires, which replace configured
+    /// headers of the same name.
     async fn post_once(
         &self,
         addresses: &Addresses,

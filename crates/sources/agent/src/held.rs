@@ -1,7 +1,12 @@
-//! Lines that stages hold in order to join them with later lines.
+//! Makes the log lines durable that stages hold back in order to join them with later lines.
 //!
-//! The sender will not repeat these lines, so they are stored in the outbox as positions. The record that
-//! contains the joined line also removes those positions (`docs/internals/format/outbox.md`).
+//! The sender will not repeat these lines, so they are stored in the outbox as positions, which are key-value
+//! pairs. The record that contains the joined line also removes those positions
+//! (`docs/internals/format/outbox.md`).
+//!
+//! `process` numbers each line and copies it before it enters the stages. It then asks the pipeline for the
+//! first line of each stream that is still held, stores the copies from that number on, and removes the
+//! positions before it. After a restart, `restore` passes the stored lines through the stages again.
 
 use crate::entry::{Entry, SourceId};
 use crate::outbox::{Delivery, Outbox};
@@ -11,11 +16,12 @@ use model::{Labels, Tenant};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-/// Kind of the positions with held lines.
+/// First part of the keys of positions that contain held lines.
 pub const KIND: &str = "held";
 /// Maximum amount of text that the stages of one source or processor hold. Beyond it, they release everything.
 const HELD_BYTES_MAX: usize = 32 << 20;
-/// Maximum number of streams that are flushed when their input ends. Further streams wait for the timers of their stages.
+/// Maximum number of streams that are tracked in order to flush them when their input ends. Further streams
+/// wait for the timers of their stages.
 const STREAMS_MAX: usize = 100_000;
 
 /// A line as it entered the stages.
@@ -32,10 +38,10 @@ struct StoredLine {
     input: SourceId,
 }
 
-/// The lines of one stream in one position.
+/// Describes one stored position, which contains held lines of a single stream.
 #[derive(Debug)]
 struct StoredPart {
-    /// Number of the last line, which is also the key.
+    /// Number of the last line, with which the position's key ends.
     last: u64,
     bytes: usize,
 }
@@ -86,6 +92,8 @@ impl HeldLines {
                 self.streams.insert((copy.input, stream));
             }
             copies.entry(stream).or_default().push((self.next, copy));
+            // The stages see each stream as a source and each line number as an offset, so `kept_from`
+            // returns line numbers.
             (entry.source, entry.offset) = (stream, self.next);
             self.next += 1;
             pipeline.process(entry, &mut out.entries);

@@ -179,8 +179,9 @@ struct AlloyEntry {
     offset: String,
 }
 
-/// Reads a file of Alloy. Its keys are maps (`? path: …`, then `: OFFSET`), which the tree of [`yaml::parse`] cannot hold, so the
-/// entries are turned into the items of a list first. That covers the layout in which Alloy writes them; another one is an error.
+/// Parses a positions file of Alloy. Its keys are maps (`? path: …`, then `: OFFSET`), which [`yaml::parse`]
+/// cannot represent, so the text is first rewritten as a list (`- path: …`, then `offset: OFFSET`). This
+/// supports only the layout that Alloy writes; any other is an error.
 fn parse_alloy(text: &str) -> Result<Vec<AlloyEntry>> {
     let (mut list, mut key_indentation) = (String::new(), None);
     for line in text.lines() {
@@ -219,13 +220,14 @@ struct PromtailPositions {
     positions: Option<BTreeMap<String, String>>,
 }
 
-/// Position of the files that the demo of earlier versions has followed, in JSON.
+/// A position in the JSON file that the demo of earlier versions wrote.
 #[derive(Deserialize)]
 struct DemoPosition {
     offset: u64,
 }
 
-/// The entries in a positions file of Promtail, or of the agent before it had an outbox. Without a file there are none.
+/// Reads the entries of a positions file, either in Promtail's format or in the JSON format that the agent
+/// used before it had an outbox. A missing file has no entries.
 fn read(file: &Path) -> Result<BTreeMap<String, String>> {
     let text = read_text(file)?;
     match serde_json::from_str::<BTreeMap<String, DemoPosition>>(&text) {

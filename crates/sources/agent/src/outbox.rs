@@ -1,4 +1,4 @@
-//! Outbox: lines on the disk that wait for a server.
+//! The outbox, the agent's disk buffer, in which data waits for its servers.
 //!
 //! ```text
 //! sources ─▶ Intake (bounded in bytes) ─▶ one record every 100 ms ─▶ write-ahead log ─▶ a reader for each server
@@ -170,7 +170,7 @@ fn take_first<T>(items: &mut Vec<T>, bytes_max: usize, bytes_of: impl Fn(&T) -> 
     end.map_or_else(Vec::new, |end| items.drain(..end.max(1)).collect())
 }
 
-/// Gives a server the records of the outbox.
+/// Reads the records of the outbox for one server.
 pub type OutboxReader = Feed<Record>;
 
 /// The outbox.
@@ -194,7 +194,7 @@ struct State {
     segment: u64,
     /// The saved positions cover all records before this segment.
     saved_segment: u64,
-    /// The lowest rank that remains in each segment from which lines were dropped.
+    /// For each segment from which lines were dropped, the lowest rank that remains in it.
     ranks: SegmentRanks,
     /// Lines and requests that were dropped since the start because the outbox was full.
     dropped_lines: u64,
@@ -355,7 +355,8 @@ impl Outbox {
         self.metrics.set_bytes(0);
     }
 
-    /// Writes deliveries until all intakes are dropped.
+    /// Batches deliveries into records and writes them, until all intakes are dropped. The permits are held
+    /// until the batch is written, so that it still counts towards the memory limit.
     async fn write(self: Arc<Self>, mut deliveries: mpsc::Receiver<(Delivery, OwnedSemaphorePermit)>) {
         while let Some((first, permit)) = deliveries.recv().await {
             let mut bytes = first.text_bytes();
@@ -446,8 +447,10 @@ impl Outbox {
         state.apply(Record::decode_positions(payload).unwrap_or_default());
     }
 
-    /// Saves the positions of sources so that the segments before `segment` can be removed. Does nothing when the last record is in
-    /// `segment`: it may not be synced, and a position must not survive a power failure that the lines before it do not.
+    /// Saves the positions of sources, so that the segments before `segment` can be removed.
+    ///
+    /// Does nothing if the last record is in `segment`, which may not be synced yet. After a power failure,
+    /// the saved positions would then point past lines that were lost.
     fn save_positions_before(&self, segment: u64) {
         let mut state = self.state.lock();
         if segment <= state.segment.max(state.saved_segment) {

@@ -1,7 +1,8 @@
 //! The only place where the agent starts other programs.
 //!
-//! Whoever can change or answer a remote configuration must not get a shell on every host. So the permission comes from the command
-//! line alone, and holds for a configuration as a whole: once any part of it is remote, it does not matter which file names a program.
+//! Someone who can change or serve a remote configuration must not gain a shell on every host. Therefore only
+//! the command line can allow a program. If any part of the configuration is remote, the restriction applies
+//! to all of it, including programs that local files name.
 
 use agent_config::AgentConfig;
 use base::{Error, Result};
@@ -17,9 +18,9 @@ const JOURNALCTL: &str = "journalctl";
 /// Programs that a configuration may start. By default there are none.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Programs {
-    /// Any, because all of the configuration is from this host.
+    /// Any program, because the whole configuration is local.
     Any,
-    /// Only those that the command line names, spelled as there.
+    /// Only the programs that the command line names, with exactly that spelling.
     Only(Vec<String>),
 }
 

@@ -205,6 +205,9 @@ impl Agent {
         self.served_prober.lock().clone()
     }
 
+    /// Replaces the running clients with those of `configs`. `new` and `names` are in the same order as
+    /// `configs`. First updates the clients' read positions in the outbox, and then restarts only the clients
+    /// whose settings have changed.
     async fn change_clients(
         &self,
         state: &mut State,
@@ -219,7 +222,8 @@ impl Agent {
         }
         let former: Vec<_> =
             configs.iter().map(|(config, part)| former_client_names(config, *part)).collect();
-        // A position with several successors is not renamed, so that all of them start from it.
+        // A renamed client takes over the read position of its former name. If several clients claim the same
+        // former name, the position is not renamed, so that all of them start from it.
         let has_one_successor = |old: &&String| {
             !names.contains(old) && former.iter().filter(|own| own.contains(old)).count() == 1
         };
@@ -276,7 +280,7 @@ impl Agent {
         imported
     }
 
-    /// Writes the positions file of Promtail, as long as the agent runs.
+    /// Rewrites Promtail's positions file periodically. Never returns.
     pub fn export_positions(&self) -> BoxFuture<'_, ()> {
         Box::pin(async move {
             loop {
@@ -381,6 +385,8 @@ impl Agent {
     async fn stop_sources(&self, state: &mut State) {
         RunningSource::stop_all(std::mem::take(&mut state.sources)).await;
         stop_task(state.graph_task.take()).await;
+        // Deliveries are written in order, so once this empty one is stored, all earlier ones have been
+        // written.
         self.intake.store(Delivery::default()).await;
     }
 

@@ -1,5 +1,10 @@
 //! Tail sampling: spans wait on disk until their traces are complete, and only the sampled traces are
 //! forwarded.
+//!
+//! `Sampling::add` writes a request to a WAL (`waiting`) and queues it in memory (`queue`).
+//! `Sampling::release` takes the sampled spans of the requests that have waited long enough, adds dropped
+//! spans that an error line or an exemplar refers to (`dropped`), and sends them. Only then are the requests
+//! removed from the WAL.
 
 mod budget;
 mod dropped;

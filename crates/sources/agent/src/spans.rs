@@ -96,6 +96,8 @@ fn copy_spans(
 /// Calls `look` with the name and value of each string attribute on the resource in an encoded
 /// `ResourceSpans`.
 pub fn resource_texts(resource_spans: &[u8], look: &mut dyn FnMut(&str, &str)) -> Result<(), WireError> {
+    // The field numbers are `ResourceSpans.resource` (1), `Resource.attributes` (1), `KeyValue.key` (1),
+    // `KeyValue.value` (2) and `AnyValue.string_value` (1).
     for resource in fields_of(resource_spans, 1)? {
         for attribute in fields_of(resource, 1)? {
             let Some(value) = fields_of(attribute, 2)?.pop() else { continue };

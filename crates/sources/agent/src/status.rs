@@ -31,7 +31,7 @@ pub struct AgentStatus {
     pub unread_files: BTreeMap<String, UnreadFiles>,
 }
 
-/// Most unread files that the status names for one job.
+/// Maximum number of unread files that the status lists for one job.
 pub const UNREAD_FILES_MAX: usize = 1000;
 
 /// The files in the watched folders of a job that the job does not read.
@@ -67,7 +67,7 @@ pub struct SourceStatus {
     pub job: String,
     /// File, address or command.
     pub name: String,
-    /// The name that the user knows, if that is not `name`: that of a container, or `namespace/pod/container`.
+    /// The name to show instead of `name`, if any: a container's name, or `namespace/pod/container`.
     #[serde(default)]
     pub display_name: Option<String>,
     /// Where the times of its entries come from; `None` before its first line, and for sources of other data.
@@ -105,7 +105,7 @@ pub struct SourceStatus {
 }
 
 impl SourceStatus {
-    /// The name that the user knows.
+    /// Returns the name to show to the user.
     pub fn known_name(&self) -> &str {
         self.display_name.as_deref().unwrap_or(&self.name)
     }

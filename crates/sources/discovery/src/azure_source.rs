@@ -61,7 +61,7 @@ impl AzureSource {
         Ok(Self { config: config.clone(), client, manager, interfaces: Mutex::default() })
     }
 
-    /// All items of a list.
+    /// Fetches all items of the list at `path`, following its pages.
     async fn list(&self, path: &str) -> Result<Vec<Value>> {
         let mut url = format!("{}{path}?api-version={COMPUTE_VERSION}", self.manager);
         let mut found = Vec::new();

@@ -69,7 +69,8 @@ impl ConsulSource {
             }
         }
         let mut request = self.client.request(Method::GET, url.as_str())?;
-        // Consul prefers this header to a bearer token, which the environment must not override.
+        // Consul prefers `x-consul-token` to a bearer token. So if a bearer token is configured, a token from
+        // the environment is not used, because it would override it.
         let bearer = config.client_options().authorization;
         let token = if bearer.credentials.reveal().is_empty() && bearer.credentials_file.as_str().is_empty() {
             network::consul_token(config.token.reveal())?
@@ -115,7 +116,8 @@ impl ConsulSource {
         Ok(json_items(&nodes).map(|node| target(name, datacenter, node, &self.config)).collect())
     }
 
-    /// Names in an answer of the catalogue that have the wanted names and tags.
+    /// Returns the services in a catalogue response that match the configured names and have all configured
+    /// tags.
     fn services(&self, catalogue: &Value) -> Vec<String> {
         let config = &self.config;
         let is_wanted = |(name, tags): &(&String, &Value)| {

@@ -73,7 +73,7 @@ impl DockerSwarmSource {
     }
 }
 
-/// Things that tasks refer to, by id.
+/// The services, nodes and networks that tasks refer to, by id.
 struct Swarm {
     services: BTreeMap<String, Value>,
     nodes: BTreeMap<String, Value>,
@@ -146,7 +146,8 @@ fn service_targets(service: &Value, networks: &Networks, port: u16) -> Vec<Label
     found
 }
 
-/// One target for each port that a task publishes on its node, and for each of its own addresses with the ports of its service.
+/// Returns the targets of a task: one for each TCP port that it publishes on its node, and one for each
+/// combination of its own addresses with its service's TCP ports.
 fn task_targets(task: &Value, swarm: &Swarm, port: u16) -> Vec<Labels> {
     let (mut labels, status) = (new_labels(), &task["Status"]);
     labels
@@ -202,7 +203,7 @@ fn tcp_ports(ports: &Value) -> Vec<&Value> {
     json_items(ports).filter(|port| port["Protocol"] == "tcp").collect()
 }
 
-/// Address without the length of its network: `10.0.0.2` for `10.0.0.2/24`.
+/// Strips the prefix length from an address: `10.0.0.2/24` becomes `10.0.0.2`.
 fn host_of(address: &Value) -> String {
     let address = json_text(address);
     address.split('/').next().unwrap_or_default().to_owned()

@@ -163,7 +163,8 @@ fn target(instance: &Instance, port: u16, zones: Option<&BTreeMap<String, String
     Some(labels)
 }
 
-/// The primary IPv6 addresses of an instance, each at the number of its device, and all its IPv6 addresses.
+/// Returns the primary IPv6 addresses of an instance, and all its IPv6 addresses. The first list is indexed
+/// by the interface's device index, with empty strings in the gaps.
 fn ipv6_addresses(instance: &Instance) -> (Vec<String>, Vec<String>) {
     /// Devices that an instance can have, at most.
     const DEVICES_MAX: usize = 256;

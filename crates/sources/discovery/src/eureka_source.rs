@@ -132,7 +132,8 @@ fn target(application: &str, instance: &Instance) -> Labels {
 }
 
 fn set_metadata(prefix: &str, metadata: &BTreeMap<String, String>, labels: &mut MetaLabels) {
-    // XML attribute names start with `@`, and text content is named `$`.
+    // The XML parser prefixes the names of attributes with `@` and of text content with `$`. Neither is
+    // metadata.
     for (name, value) in metadata.iter().filter(|(name, _)| !name.starts_with(['@', '$'])) {
         labels.set(&format!("{prefix}{name}"), value);
     }

@@ -15,7 +15,7 @@ const URL_LABEL: &str = "__meta_url";
 /// Largest answer.
 const ANSWER_BYTES_MAX: usize = 256 << 20;
 
-/// Part of an answer that an error contains.
+/// Maximum number of characters that an error quotes from a response.
 const ERROR_CHARS_MAX: usize = 500;
 
 /// URL that returns target groups.

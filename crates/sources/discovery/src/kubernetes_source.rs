@@ -1,5 +1,5 @@
-//! Targets in a Kubernetes cluster. Each kind of object is listed once and watched from then on; the targets are made from the
-//! copies that this keeps ([`targets`]).
+//! Discovers targets in a Kubernetes cluster. Each kind of object is listed once and then watched, which
+//! keeps a local copy up to date. [`targets`] builds the targets from these copies.
 
 mod containers;
 mod endpoints;
@@ -116,7 +116,7 @@ impl KubernetesSource {
         })
     }
 
-    /// Lists all objects and begins to watch them, unless another job does.
+    /// Lists all objects and begins to watch them. If another job already has the same watch, it is shared.
     async fn start(&self) -> Result<()> {
         let (api, mut state) = (KubernetesApi::new(&self.config)?, WatchState::default());
         for resource in targets::resources(self.role, &self.config.attach_metadata) {

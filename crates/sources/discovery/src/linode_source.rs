@@ -25,14 +25,14 @@ pub struct LinodeSource {
 struct Address<'a> {
     text: &'a str,
     is_public: bool,
-    /// Name in DNS; empty without one.
+    /// The reverse DNS name; empty without one.
     name: &'a str,
 }
 
 /// Addresses of all instances.
 struct Addresses<'a> {
     by_text: HashMap<&'a str, Address<'a>>,
-    /// Ranges of IPv6 with the address that they lead to.
+    /// IPv6 ranges, each with the address that it is routed to (`route_target`).
     ranges: &'a [Value],
 }
 

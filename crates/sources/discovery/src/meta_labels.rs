@@ -1,4 +1,4 @@
-//! Labels about a target that discovery has found out.
+//! Builds the `__meta_*` labels that describe a discovered target.
 
 use crate::ADDRESS;
 use base::{Error, Result};
@@ -24,7 +24,7 @@ impl MetaLabels {
         self
     }
 
-    /// Sets a label whose name is not below the prefix.
+    /// Sets a label without adding the prefix to its name.
     pub fn set_plain(&mut self, name: &str, value: &str) -> &mut Self {
         self.labels.set(name, value);
         self

@@ -1,4 +1,4 @@
-//! Lists that clouds give out in pages.
+//! Fetches paginated lists from the APIs of cloud providers.
 
 use crate::http_source::json_answer;
 use crate::meta_labels::take_items;
@@ -7,7 +7,8 @@ use network::HttpClient;
 use reqwest::{Method, Url};
 use serde_json::Value;
 
-/// Maximum number of pages of a list. A server that always names one more page would never end.
+/// Maximum number of pages in a list. Without it, a server that always announces another page would be
+/// queried forever.
 pub const PAGES_MAX: u64 = 1_000;
 
 /// The error for a list with more pages than [`PAGES_MAX`].

@@ -17,10 +17,11 @@ struct Part {
 }
 
 impl Parts {
-    /// Takes the answers of all parts by their names, and returns the targets of all.
+    /// Stores the latest result of each part, given by name, and returns the targets of all parts. Parts that
+    /// are missing from `answers` are forgotten.
     ///
     /// # Errors
-    /// The error of a part if none has answered.
+    /// The error of the last part, if all parts have failed.
     pub fn update(&self, answers: Vec<(String, Result<Vec<Labels>>)>) -> Result<Vec<Labels>> {
         let mut parts = self.0.lock();
         let mut known = std::mem::take(&mut *parts);

@@ -18,9 +18,11 @@ const TARGETS_MAX: usize = 1_000_000;
 /// Receives the targets of one source, or the reason why they cannot be found.
 type Publish = dyn Fn(Result<Vec<Labels>>) + Send + Sync;
 
-/// Targets of a job with all labels that are known about them, kept up to date. Dropping it ends the search.
+/// The targets of a job with their labels, kept up to date by background tasks. Dropping it stops these
+/// tasks.
 pub struct Discovery {
-    /// Targets by source; `None` until the first response.
+    /// The static targets at index 0, followed by the targets of each source, which are `None` until its
+    /// first successful search.
     found: Arc<Mutex<Vec<Option<Vec<Labels>>>>>,
     /// Error of the last search, by source.
     errors: Arc<Mutex<Vec<Option<String>>>>,
@@ -38,8 +40,8 @@ impl Discovery {
         Ok(Self::watching(fixed_targets(&options.static_configs), sources(options)?))
     }
 
-    /// Starts to look for targets, without the pods and addresses on the nodes of other members of `group`. So the work of a member
-    /// grows with its node, and not with the cluster.
+    /// Starts to look for targets, but leaves out the pods and addresses on the nodes of other members of
+    /// `group`. A member's work therefore grows with its node rather than with the cluster.
     ///
     /// # Errors
     /// The errors of [`Discovery::start`].

@@ -93,7 +93,7 @@ impl Forwarder {
         self.descriptions.set(Box::new(source));
     }
 
-    /// Sends samples to `remotes` from now on. Those with the same settings as before go on undisturbed.
+    /// Sends samples to `remotes` from now on. Remotes whose settings are unchanged keep running.
     ///
     /// # Errors
     /// [`base::ErrorKind::Invalid`] for invalid settings, [`base::ErrorKind::Unavailable`] if the disk cannot be used. Nothing has
@@ -126,7 +126,8 @@ impl Forwarder {
                 new.push((settings.clone(), Remote::new(global, &settings.remote, &self.registry)?));
             }
         }
-        // From here on nothing fails. Old senders end before new ones take over their places in the queue.
+        // Nothing can fail from here on. Old senders are stopped before new ones take over their positions in
+        // the queue.
         remove_metrics(&state);
         state.running.retain(|running| wanted.contains(&running.settings));
         let names: Vec<String> = remotes.iter().map(remote::name).collect();
@@ -166,7 +167,7 @@ impl Forwarder {
         })
     }
 
-    /// Stops sending. What is queued is sent after the next start.
+    /// Stops sending. Queued samples are sent after the next start.
     pub fn shutdown(&self) -> BoxFuture<'_, ()> {
         Box::pin(async move {
             let State { queue, running } = std::mem::take(&mut *self.state.lock());

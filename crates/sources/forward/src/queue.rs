@@ -11,10 +11,10 @@ use std::path::Path;
 /// Size of a file. Files are removed as a whole.
 const SEGMENT_BYTES: u64 = 32 << 20;
 
-/// Largest size of the queue. Then the oldest samples are lost.
+/// Maximum size of the queue. Beyond it, the oldest samples are dropped.
 const QUEUE_BYTES_MAX: u64 = 8 << 30;
 
-/// Samples that wait in memory for the disk.
+/// Maximum number of bytes that wait in memory to be written to disk.
 const WAITING_BYTES_MAX: u32 = 32 << 20;
 
 /// Batches for all servers. Clones share one queue.
@@ -68,7 +68,7 @@ impl BatchQueue {
         self.queue.set_servers(names);
     }
 
-    /// Batches for the server `name`, weighed by their samples.
+    /// Returns the reader for the server `name`. It measures the size of a batch in samples.
     pub fn feed(&self, name: &str) -> Feed<Batch> {
         self.queue.feed(name, Batch::decode, Batch::row_count)
     }

@@ -1,4 +1,8 @@
-//! Sends the queue to one server.
+//! Sends the queued samples to one remote write server.
+//!
+//! `send_samples` reads a portion of the queue, and confirms it once all of it is sent. `send_all` divides
+//! the portion into shards by series. The shards are sent concurrently, and the requests within a shard one
+//! after the other, so the samples of each series stay in order.
 
 use crate::connection::Connection;
 use crate::description::{Descriptions, send_descriptions};
@@ -24,7 +28,7 @@ use tokio::time::Instant;
 /// Maximum number of concurrent requests, whatever the configuration allows.
 const SHARDS_MAX: u64 = 16;
 
-/// Time between two lines in the log about the same trouble.
+/// Minimum time between two log messages about failed requests.
 const NOTICE_INTERVAL: Duration = Duration::from_secs(60);
 
 /// Name of a server: the URL if it has no other.
@@ -32,7 +36,8 @@ pub fn name(config: &RemoteWriteConfig) -> String {
     server_name(former_name(config))
 }
 
-/// The name that earlier versions have given to a server, with the password in its URL.
+/// Returns the name under which earlier versions stored a server's position. Unlike `name`, it can contain
+/// the password of the URL.
 pub fn former_name(config: &RemoteWriteConfig) -> &str {
     if config.name.is_empty() { &config.url } else { &config.name }
 }

@@ -7,12 +7,12 @@ use model::{Batch, Labels, LabelsBuilder, LabelsRef};
 use relabel::Relabeling;
 use wire::prometheus::encode::write_request;
 
-/// Series whose labels are kept after relabelling.
+/// Maximum number of cached relabelling results. The cache is cleared when it is full.
 const KNOWN_SERIES_MAX: usize = 500_000;
 
 /// Samples and labels that a server wants.
 pub struct Selection {
-    /// Labels of this server, for series that do not have them.
+    /// The sender's external labels, which are added to series that do not have them.
     pub external_labels: Vec<(String, String)>,
     /// Changes of the labels.
     pub relabeling: Vec<Relabeling>,
@@ -36,7 +36,7 @@ pub struct Request {
 /// Puts series into requests, with their labels after relabelling.
 #[derive(Default)]
 pub struct RequestBuilder {
-    /// New labels by the bytes of the old ones; `None` for series that are dropped.
+    /// Cache from the encoded original labels to the relabelled ones; `None` for series that are dropped.
     known: HashMap<Vec<u8>, Option<Labels>>,
 }
 

@@ -1,4 +1,8 @@
-//! Versions of the protocol, and which of them a server knows.
+//! Negotiates the remote write version with a server.
+//!
+//! If 2.0 is configured and a response suggests that the server does not know it (`is_unknown`), the sender
+//! falls back to 1.0. If the server then rejects 1.0 with status 415, the sender returns to 2.0 for good. A
+//! configured 1.0 never changes.
 
 use base::{Error, Result};
 use outbox::{Answer, Verdict};
@@ -70,7 +74,8 @@ impl AgreedVersion {
         self.0.lock().version
     }
 
-    /// Whether `answer` to a message of `version` shows that `server` does not know this version. It gets the other one from then on.
+    /// Returns whether a message that was sent in `version` must be sent again in the other version, because
+    /// `answer` shows that `server` does not support it. Switches the agreed version unless it is final.
     pub fn is_refuted_by(&self, version: Version, answer: &Answer, server: &str) -> bool {
         let mut agreement = self.0.lock();
         if !is_unknown(version, answer) {

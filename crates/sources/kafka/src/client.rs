@@ -1,4 +1,4 @@
-//! Requests to the brokers of a cluster, over connections that are kept.
+//! Sends requests to the brokers of a cluster over pooled connections.
 
 mod coordinator;
 mod metadata;
@@ -18,9 +18,9 @@ use tokio::time::{Instant, sleep_until, timeout};
 
 /// Timeout for opening a connection, and for a response in addition to the time that the request lets the broker wait.
 const TIMEOUT: Duration = Duration::from_secs(15);
-/// Connections that are kept while no request uses them.
+/// Maximum number of idle connections in the pool.
 const IDLE_MAX: usize = 128;
-/// Longest pause for a quota, which may have been raised meanwhile.
+/// Upper limit for a throttling pause, because the quota may have been raised in the meantime.
 const THROTTLE_MAX: Duration = Duration::from_secs(300);
 
 /// A client of one cluster.
@@ -33,7 +33,8 @@ pub struct Client {
     known: Mutex<Vec<String>>,
     epochs: Mutex<metadata::Epochs>,
     idle: Mutex<Vec<IdleConnection>>,
-    /// Ends of the pauses that quotas impose, by broker and API. A quota on fetched bytes must not hold back heartbeats.
+    /// Time until which requests are throttled by a quota, by broker address and API key. Each API has its
+    /// own entry, so that a quota on fetched bytes does not hold back heartbeats.
     throttles: Mutex<BTreeMap<(String, i16), Instant>>,
     warnings: LogLimiter,
 }
@@ -76,8 +77,9 @@ impl Client {
         self.call_waiting(address, request, Duration::ZERO).await
     }
 
-    /// Sends a request whose answer the broker may hold back for `wait`. [`ErrorKind::Limit`] means that the broker accepted a new
-    /// connection and then closed it at a write.
+    /// Sends a request whose response the broker may delay for up to `wait`. A failure on a pooled connection
+    /// is retried once on a new one. [`ErrorKind::Limit`] means that a new connection was lost during a
+    /// Produce request, which can be a sign that the request is too large.
     pub async fn call_waiting<R: Request>(
         &self,
         address: &str,
@@ -183,7 +185,8 @@ fn seed(text: &str) -> Result<String> {
     }
 }
 
-/// Encryption and credentials that `config` asks for.
+/// Returns the TLS settings and SASL credentials that `config` asks for. Without a `type`, each is used if
+/// any of its settings is present.
 fn security(config: &KafkaAuthenticationConfig) -> Result<(Option<TlsClientConfig>, Option<Sasl>)> {
     let (sasl, mut tls) = (&config.sasl_config, config.tls_config.clone());
     let inline = [

@@ -1,4 +1,13 @@
-//! A member of a consumer group: joins it, reads its share of the partitions until the group changes, and joins again.
+//! A member of a Kafka consumer group.
+//!
+//! `run_until` repeats three steps, once for each generation of the group:
+//!
+//! - `Session::begin` joins the group (`join`) and looks up the committed offsets. If this member is elected
+//!   leader, it also assigns the partitions to all members.
+//! - `Session::run` fetches records, passes them to the `Handler` and commits their offsets, until the group
+//!   rebalances, the topics change or an error occurs.
+//! - `Session::end` returns how far each partition was stored, which the next session uses if the last commit
+//!   failed.
 
 mod assign;
 mod broken;
@@ -48,8 +57,9 @@ pub trait Handler: Send + Sync {
     /// Returns when the rows of `delivery` will survive a crash.
     ///
     /// # Errors
-    /// Nothing was stored. After 400, 413 and 422 the records are tried in smaller parts, and those that fail alone are kept aside.
-    /// After any other status they are given again.
+    /// Nothing was stored. After status 400, 413 or 422, the records are retried in smaller parts, and a
+    /// record that still fails on its own is set aside. After any other status, the same records are
+    /// delivered again.
     fn store<'a>(
         &'a self,
         delivery: &'a Delivery<'_>,
@@ -153,7 +163,8 @@ impl Consumer {
         self.topics.signals()
     }
 
-    /// Tells why records wait in Kafka, if that is because of this consumer. The text names no broker, topic or tenant.
+    /// Returns why records are waiting in Kafka, if this consumer is the cause. The text names no broker,
+    /// topic or tenant.
     pub fn stall(&self) -> Option<&'static str> {
         self.stall.reason()
     }
@@ -187,6 +198,7 @@ impl Consumer {
                     Ok(None) => Ok(true),
                     Err(error) => Err(error),
                 };
+                // `Ok(true)` means that the member must join again, and `Ok(false)` that `stop` has returned.
                 match result {
                     Ok(true) => {}
                     Ok(false) => break,
@@ -205,7 +217,8 @@ impl Consumer {
         })
     }
 
-    /// Looks up the coordinator of the group at the brokers that current metadata about `topics` lists.
+    /// Looks up the group's coordinator, by asking the brokers that are listed in fresh metadata about
+    /// `topics`.
     async fn find_coordinator(&self, topics: &[String]) -> Result<String> {
         let layout = self.client.layout(Some(topics), false).await?;
         self.client.find_coordinator(&self.config.group_id, layout.brokers).await
@@ -221,6 +234,8 @@ impl Consumer {
     ) -> Result<Option<(Assignment, assign::Sizes)>> {
         membership.coordinator = self.find_coordinator(topics).await?;
         let coordinator = membership.coordinator.as_str();
+        // A join can block for long. Meanwhile this reports the wait periodically, and gives up if another
+        // broker has become the coordinator.
         let replacement = async {
             loop {
                 tokio::time::sleep(STALL_TIME).await;
@@ -241,6 +256,9 @@ impl Consumer {
         }
     }
 
+    /// Runs the two requests of a rebalance. JoinGroup returns the list of members only to the group's
+    /// leader, which computes the assignments and sends them with SyncGroup. Every member gets its own
+    /// partitions from SyncGroup.
     async fn join_at(
         &self,
         coordinator: &str,

@@ -1,7 +1,11 @@
-//! Writes data to the partitions of topics.
+//! Writes data to the partitions of Kafka topics.
 //!
-//! A batch whose answer is lost is written again, and so are the data of an agent that was killed. The copies become equal rows, which
-//! the stores count once, so the producer needs no sequence numbers.
+//! `write` turns the data into records, with one queue for each partition. `write_batches` then sends the
+//! next batch of each queue to its leader, round after round, until all queues are empty. If a broker rejects
+//! a batch as too large, `Pending::settle` lowers the batch size, or splits the record if there was only one.
+//!
+//! A batch whose response is lost is written again, and so is the data of an agent that was killed. The
+//! copies become equal rows, which the stores count once, so the producer needs no sequence numbers.
 
 mod divide;
 mod records;
@@ -29,7 +33,7 @@ const REPLICAS_TIMEOUT: Duration = Duration::from_secs(10);
 const LAYOUT_AGE_MAX: Duration = Duration::from_secs(60);
 /// Bounds of `max_message_bytes`.
 const MESSAGE_BYTES: std::ops::RangeInclusive<u64> = 1024..=32 << 20;
-/// Bytes of a request for each partition, beside its batch.
+/// Overhead in bytes that each partition adds to a request, besides its batch.
 const PARTITION_BYTES: usize = 8;
 /// Number of consecutive new connections that a broker must close on a record above `max_message_bytes` before the record counts as
 /// rejected.
@@ -58,7 +62,7 @@ pub struct WriteOutcome {
 /// A producer with checked settings.
 pub struct Producer {
     client: Client,
-    /// Topic of each signal, and its encoding unless the data keep theirs.
+    /// The topic for each signal, and the configured encoding, if there is one.
     topics: PerSignal<(String, Option<Encoding>)>,
     /// The configured compression, until a broker rejects it.
     compression: Mutex<Compression>,
@@ -221,11 +225,14 @@ impl Producer {
                 result = Err(Error::unavailable(format!("{id} has no leader")));
                 continue;
             };
-            // Records get their time after this pause.
+            // Waits for the quota before the records get their timestamps, so that these are current when the
+            // batch is sent.
             self.client.wait_for_quota(leader, Produce::KEY).await;
             leaders.push((leader, id, queue));
         }
         let compression = *self.compression.lock();
+        // `requests` has the batches for each leader, and `sizes` the record count and bytes of each batch
+        // that is still unanswered.
         let (mut requests, mut sizes) =
             (BTreeMap::<&str, Vec<(PartitionId, Vec<u8>)>>::new(), BTreeMap::new());
         for (leader, id, queue) in leaders {
@@ -318,7 +325,9 @@ impl Pending<'_> {
         answer
     }
 
-    /// Acts on the answer to a batch of `bytes` with the first `count` records of a partition.
+    /// Handles the response `code` for a batch of `bytes` that held the first `count` records of a partition.
+    /// On success, removes them from the queue. If the batch was too large, lowers the batch size to half of
+    /// these records' size. If it had a single record, splits that record, or drops it if it cannot be split.
     fn settle(&mut self, id: &PartitionId, code: Code, count: usize, bytes: usize) -> Result<()> {
         let Some(queue) = self.queues.get_mut(&(id.index as usize)) else { return Ok(()) };
         if !matches!(code, Code::MESSAGE_TOO_LARGE | Code::BATCH_TOO_LARGE) {

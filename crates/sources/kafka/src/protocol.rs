@@ -1,5 +1,6 @@
-//! Requests and answers of Kafka's protocol, as functions of bytes. Versions without tagged fields are used, which all brokers
-//! from 1.0 to 4 know. Only the optional request of [`topic_id`] has them.
+//! Encodes requests and decodes responses of Kafka's protocol, without any I/O. It uses the versions without
+//! tagged fields, which all brokers from 1.0 to 4 support. Only the optional request in [`topic_id`] has
+//! tagged fields.
 
 pub mod codec;
 pub mod group;
@@ -68,7 +69,7 @@ pub fn decode_as_every_answer(bytes: &[u8]) {
     decoders.iter().for_each(|decode| decode(&bytes));
 }
 
-/// Leader epoch that is not known. Brokers before Kafka 2.1 tell none.
+/// Marks an unknown leader epoch. Brokers before Kafka 2.1 report none.
 pub const NO_EPOCH: i32 = -1;
 
 /// A place in a partition. An unclean election gives the same offsets to other records, so the offset alone does not identify it.

@@ -1,4 +1,4 @@
-//! Proves to a broker who the client is: PLAIN (RFC 4616), SCRAM (RFC 5802) and OAUTHBEARER (RFC 7628).
+//! Authenticates to a broker with SASL: PLAIN (RFC 4616), SCRAM (RFC 5802) or OAUTHBEARER (RFC 7628).
 
 use crate::connection::Connection;
 use crate::protocol::{SaslAuthenticate, SaslHandshake};
@@ -14,7 +14,7 @@ const PLAIN: &str = "PLAIN";
 const SCRAM_256: &str = "SCRAM-SHA-256";
 const SCRAM_512: &str = "SCRAM-SHA-512";
 const OAUTHBEARER: &str = "OAUTHBEARER";
-/// Rounds of SCRAM that a broker may ask for. Kafka allows 16,384.
+/// Maximum SCRAM iteration count that a broker may ask for. Kafka allows 16,384.
 const ROUNDS_MAX: u32 = 100_000;
 
 /// Checked credentials.
@@ -111,7 +111,8 @@ impl Scram {
         Self { keys, signatures, nonce: nonce.to_owned(), first: format!("n={user},r={nonce}") }
     }
 
-    /// Returns the last message of the client, and the one that the broker must answer it with.
+    /// Answers the broker's `challenge`. Returns the client's final message, and the server signature that
+    /// the broker must reply with.
     fn prove(&self, password: &str, challenge: &str) -> Result<(String, String)> {
         let field = |name: &str| challenge.split(',').find_map(|field| field.strip_prefix(name));
         let nonce = field("r=").filter(|nonce| nonce.starts_with(&self.nonce));
@@ -128,6 +129,7 @@ impl Scram {
         pbkdf2::derive(self.keys, rounds, &salt, password.as_bytes(), &mut salted);
         let sign =
             |key: &[u8], text: &str| hmac::sign(&hmac::Key::new(self.signatures, key), text.as_bytes());
+        // `biws` is the base64 form of the header `n,,`, which declares that there is no channel binding.
         let last = format!("c=biws,r={nonce}");
         let exchange = format!("{},{challenge},{last}", self.first);
         let key = sign(&salted, "Client Key");

@@ -103,7 +103,8 @@ pub enum Resource {
 }
 
 impl Resource {
-    /// Path of its group, its name there, and the role whose selectors apply.
+    /// Returns the path of the resource's API group, its plural name, and the discovery role whose selectors
+    /// apply to it.
     fn location(self) -> (&'static str, &'static str, &'static str) {
         match self {
             Self::Nodes => ("/api/v1", "nodes", "node"),

@@ -34,8 +34,9 @@ impl GroupView {
             || (node != name && members.binary_search_by(|member| member.as_str().cmp(node)).is_ok())
     }
 
-    /// Whether this member owns the work named `key`. The owner is the member named `node` if it exists, or else the member with
-    /// the highest hash, so that a member that joins or leaves moves only its own share.
+    /// Whether this member owns the work named `key`. The owner is the member named `node`, if there is one.
+    /// Otherwise rendezvous hashing chooses it, so that a member that joins or leaves moves only its own
+    /// share.
     pub fn owns(&self, key: &[u8], node: &str) -> bool {
         let Self::Member { name, members, .. } = self else { return true };
         if members.binary_search_by(|member| member.as_str().cmp(node)).is_ok() {

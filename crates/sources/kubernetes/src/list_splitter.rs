@@ -6,6 +6,7 @@ use base::{Error, Result};
 /// Finds the objects in the array `items`, which is the only array at the top of a list. It leaves validation to the JSON parser.
 #[derive(Debug, Default)]
 pub struct ListSplitter {
+    /// The bytes outside the items, such as `{"kind":"PodList","items":[]}`.
     envelope: Vec<u8>,
     /// Start of an item whose end has not arrived.
     item: Vec<u8>,
@@ -32,6 +33,8 @@ impl ListSplitter {
                 b'}' | b']' => self.depth = before.saturating_sub(1),
                 _ => {}
             }
+            // Depth 1 is the list object, 2 its array of items, and 3 an item. So going from 2 to 3 begins an
+            // item, and going back ends it. Bytes outside the array belong to the envelope.
             match (self.is_in_items, before, self.depth) {
                 (true, 2, 3) => item_start = at,
                 (true, 3, 2) => {

@@ -219,8 +219,8 @@ impl ObjectQuery {
     }
 }
 
-/// Copies of objects, kept up to date until this is dropped. Lists that fail are tried again and again, while those of other
-/// namespaces have their objects.
+/// Copies of objects, kept up to date until this is dropped. A list that fails is retried indefinitely, and
+/// does not affect the objects of other namespaces.
 pub struct ObjectWatcher<T = Value> {
     objects: Arc<Objects>,
     lists: usize,

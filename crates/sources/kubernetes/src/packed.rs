@@ -16,7 +16,8 @@ pub struct PackedObject {
     pub labels: Labels,
     /// Node of a pod; empty for other kinds.
     pub node: Box<str>,
-    /// Rises with each change in the cluster; 0 if it was not kept.
+    /// The `resourceVersion`, which rises with each change in the cluster; 0 if the packed object does not
+    /// have it.
     pub version: u64,
 }
 

@@ -13,7 +13,7 @@ use serde_json::Value;
 use std::sync::{Arc, Weak};
 use tokio::sync::OnceCell;
 
-/// Credentials, and the URLs of the lists.
+/// Identifies a watch by its client options, kubeconfig file and list URLs.
 type WatchKey = (ClientOptions, String, Vec<String>);
 
 /// Returns the fields of an object that are kept.
@@ -28,8 +28,9 @@ pub struct SharedWatch {
 }
 
 impl SharedWatch {
-    /// The watch of `resource`, after its first list. Namespaces that cannot be listed, for example for lack of a permission, are tried
-    /// again and again, while the others have their objects. All callers must pass the same `trim`, because they share its results.
+    /// Returns the shared watch of `resource`, after its first list. A namespace that cannot be listed, for
+    /// example for lack of a permission, is retried indefinitely and does not affect the others. All callers
+    /// must pass the same `trim`, because they share its results.
     pub fn of<'a>(
         api: &'a KubernetesApi,
         config: &'a KubernetesDiscoveryConfig,

@@ -40,7 +40,8 @@ impl PageStart<'_> {
     }
 }
 
-/// A page of a list without its objects. These are parsed one by one, because the trees of all would take tens of MB.
+/// A page of a list without its objects. The objects are parsed one by one, because parsing all at once would
+/// take tens of MB.
 #[derive(Default, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 pub(crate) struct Page {

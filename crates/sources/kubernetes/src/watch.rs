@@ -1,4 +1,8 @@
-//! Copies of objects, kept up to date by a watch.
+//! Keeps local copies of Kubernetes objects up to date, with one task for each list URL.
+//!
+//! The task (`watch`) first calls `list`, which replaces the copies and returns a resource version. `follow`
+//! then watches for changes from that version on, and is called again whenever the server ends the watch. The
+//! objects are listed again if the version has expired, or after `FAILURES_MAX` failures.
 
 use crate::api::{Api, is_forbidden, jittered};
 use crate::packed::PackedObject;
@@ -194,8 +198,8 @@ impl Objects {
         }
     }
 
-    /// Lists the objects at `urls`, and watches them as long as the returned tasks are kept. Fails only if all lists fail: a forbidden
-    /// namespace is tried again and again, while the others have their objects.
+    /// Lists the objects at `urls`, and watches them for as long as the returned tasks are kept. Fails only
+    /// if all lists fail. A forbidden namespace is retried indefinitely, and does not affect the others.
     pub(crate) async fn list_and_watch(
         self: &Arc<Self>,
         api: &Arc<Api>,
@@ -236,7 +240,8 @@ impl Objects {
     /// Applies changes from `version` on, and announces them. Without a version, the objects are listed before. Never returns.
     async fn watch(self: Arc<Self>, api: Arc<Api>, url: String, version: Option<String>) {
         let (mut failures, mut is_listed) = (0, version.is_some());
-        // The cache of another API server may lag, and a list from there must not undo changes.
+        // The newest known version. Lists ask for at least this version, because the cache of another API
+        // server may lag, and a list from there must not undo changes.
         let mut seen = version.unwrap_or_default();
         loop {
             let begin = Instant::now();

@@ -76,6 +76,8 @@ pub fn is_clear(start: &[u8]) -> bool {
     !is_open && !start.contains(&0)
 }
 
+/// Whether more than 5% of `start` are control characters other than those that are common in logs, such as
+/// tabs and escapes.
 fn is_binary(start: &[u8]) -> bool {
     if super::encoding::of_start(start).is_some() {
         return false;

@@ -141,8 +141,9 @@ impl<'a> EntryReader<'a> {
         Ok(true)
     }
 
-    /// Reads a line and appends it to `current`, an entry with the part that it ends in, if the line continues it.
-    /// Otherwise the line begins the next entry. Returns `false` at the end.
+    /// Reads one line. `current` is the entry that is being built, with the `Part` in which it ends. If the
+    /// line continues that entry, it is appended. Otherwise it begins the next entry. Returns `false` at the
+    /// end of the input or on an error.
     fn read_line(&mut self, current: Option<(&mut Entry, &mut Part)>) -> bool {
         let is_table = self.records.is_table();
         let line = match self.records.next() {

@@ -1,5 +1,10 @@
-//! Extracts events from JSON that is not one object per line: arrays, pretty-printed objects, and objects that wrap an array, such as
-//! CloudTrail's `Records`.
+//! Extracts events from JSON that is not one object per line: arrays, pretty-printed objects, and objects
+//! that wrap an array, such as CloudTrail's `Records`.
+//!
+//! `detect` examines the start of a text and, for a wrapper object, finds the path of member names that leads
+//! to an array of objects with timestamps. `EventSplitter` then reads the text byte by byte, follows that
+//! path, and emits each array element as one line. For `{"Records": [A, B]}` the path is `Records`, and the
+//! events are `A` and `B`. Other members of the wrapper are skipped.
 
 use crate::json::{Nesting, first_element, members};
 use crate::lines::LINE_BYTES_MAX;
@@ -70,7 +75,8 @@ fn splitter_for(object: &[u8]) -> EventSplitter {
     EventSplitter::new(path_of_events(object, DEPTH_MAX).unwrap_or_default())
 }
 
-/// Names of the members that lead from `object` to an array of objects with times. `None` for an object that has a time itself.
+/// Returns the member names that lead from `object` to an array whose first element has a timestamp. Returns
+/// `None` if there is no such array, or if `object` has a timestamp itself and is therefore an event.
 fn path_of_events(object: &[u8], depth: usize) -> Option<Vec<Vec<u8>>> {
     if depth == 0 || own_time_of(object).is_some() {
         return None;
@@ -184,8 +190,11 @@ impl EventSplitter {
         }
     }
 
+    /// Handles the first byte of a value. It either enters a wrapper object or the array of events, or starts
+    /// to read an event, a member name or a value to skip.
     fn begin_value(&mut self, byte: u8) {
         let around = self.around.last().copied();
+        // `next` is the number of path members that lead to this value; `None` if it is not on the path.
         let next = match (around, &self.name) {
             (None, _) if self.path.is_empty() => None,
             (None, _) => Some(0),

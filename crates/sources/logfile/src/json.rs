@@ -25,7 +25,7 @@ impl Nesting {
         }
     }
 
-    /// Whether the text stands inside of a string.
+    /// Whether the current position is inside a string.
     pub fn is_in_string(self) -> bool {
         self.is_in_string
     }

@@ -19,12 +19,17 @@ enum State {
 }
 
 impl Row {
-    /// If `lines` look like CSV with quoted cells, returns the parser state for a new row, with the detected separator (comma,
-    /// semicolon or tab). The last row may be cut off.
+    /// If `lines` look like CSV with quoted cells, returns the parser state for a new row, with the detected
+    /// separator (comma, semicolon or tab).
+    ///
+    /// A separator is accepted if it yields at least two rows with the same number of cells, more than one,
+    /// and some cell is quoted. The last row may have fewer cells, because it may be cut off.
     pub fn detect<'a>(lines: impl Iterator<Item = &'a [u8]> + Clone) -> Option<Self> {
         let start = |separator| Self { separator, state: State::CellStart, cells: 1, has_quotes: false };
         b",;\t".map(start).into_iter().find(|start| {
             let (mut row, mut rows) = (*start, Vec::new());
+            // `open_lines` counts the lines of the unfinished row. `has_long_row` says that a multi-line row
+            // has ended.
             let (mut open_lines, mut has_long_row) = (0_usize, false);
             for line in lines.clone().filter(|line| !line.is_empty()) {
                 if row.ends_with(line) {

@@ -128,6 +128,7 @@ fn malformed() -> Error {
     Error::invalid("the line is not in the format of the container runtime")
 }
 
+/// Derives resource attributes from a path that ends in `NAMESPACE_POD_UID/CONTAINER/RESTARTS.log`.
 fn pod_metadata(path: &[u8]) -> Option<Attributes> {
     let mut parts = str::from_utf8(path).ok()?.rsplit(['/', '\\']);
     let (restarts, _) = parts.next()?.split_once(".log")?;

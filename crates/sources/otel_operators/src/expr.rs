@@ -82,7 +82,7 @@ pub struct Template {
 }
 
 impl Template {
-    /// Parses a text. An expression ends at the last parenthesis before the next one.
+    /// Parses a template. An expression ends at the last `)` before the next `EXPR(` or the end of the text.
     ///
     /// # Errors
     /// The errors of [`Expr::parse`].

@@ -30,7 +30,8 @@ pub const TYPES: &[(&str, Build)] = &[
     ("uri_parser", |keys| Some(Parser::new(keys).with(|input, _| uri::parse(&decode_utf8(input))))),
 ];
 
-/// Sections of a parser that read the fields which it has set.
+/// The sections that any parser may have. They run after the parser, so they can read the fields that it has
+/// set.
 const EMBEDDED: &[(&str, Build)] = &[
     ("timestamp", time::parser),
     ("severity", severity::parser),
@@ -105,6 +106,8 @@ fn scope_name(keys: &Keys) -> Option<Edit> {
     }))
 }
 
+/// Builds `trace_parser`. Each id is padded with zeros or cut to its length in bytes. An id that is missing,
+/// invalid or all zeros leaves the record without it.
 fn trace(keys: &Keys) -> Option<Edit> {
     let fields = [("trace_id", 16), ("span_id", 8), ("trace_flags", 1)].map(|(name, length)| {
         let from = optional(&keys.section(name), "parse_from", Field::parse);

@@ -1,4 +1,9 @@
 //! Passes records through the graph of operators.
+//!
+//! `run` follows a record from operator to operator until it is dropped, held or leaves the pipeline. Where
+//! an operator has several outputs, copies are pushed on the `pending` stack, which `run_pending` works off.
+//! The operators `recombine` and `container` hold records in order to join them. When they release a record,
+//! it continues at their outputs in the same way.
 
 mod build;
 
@@ -18,9 +23,9 @@ const WARNING_INTERVAL_NS: i64 = 60_000_000_000;
 /// The operators of a receiver. Each record travels with a token `T` of the caller, such as its position in a file.
 pub struct Pipeline<T> {
     operators: Vec<Operator<T>>,
-    /// Indexes of the operators, each before its outputs.
+    /// Indexes of the operators in topological order: each comes before its outputs.
     order: Vec<usize>,
-    /// Records that wait for the operator with the given index. The last one is next.
+    /// A stack of records, each with the index of the operator that it waits for.
     pending: Vec<(usize, LogRecord, Tokens<T>)>,
     /// Records that an operator has just stopped holding.
     released: Vec<(LogRecord, Tokens<T>)>,

@@ -9,7 +9,7 @@ thread_local! {
     static BYTES_LEFT: Cell<Option<usize>> = const { Cell::new(None) };
 }
 
-/// Ends the bound, also after a panic.
+/// Removes the budget when dropped, also after a panic.
 struct Reset;
 
 impl Drop for Reset {
@@ -48,7 +48,7 @@ pub(crate) fn reserve(count: usize, bytes: usize) -> Result<()> {
 
 /// Like [`spend`], for the size of `value`.
 pub(crate) fn spend_value(value: &AnyValue<'_>) -> bool {
-    /// Deepest value. Deeper ones could overflow the stack when they are copied.
+    /// Maximum nesting depth. Deeper values could overflow the stack when they are copied.
     const DEPTH_MAX: usize = 200;
     fn visit(value: &AnyValue<'_>, depth: usize) -> bool {
         spend(if depth > DEPTH_MAX { usize::MAX } else { size_of_val(value) })

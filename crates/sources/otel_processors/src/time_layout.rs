@@ -51,7 +51,8 @@ const DIRECTIVES: &[(char, &str)] = &[
     ('c', "Mon Jan 02 15:04:05 2006"),
 ];
 
-/// Directives that accept more than they write. The forms are tried in order.
+/// Directives that accept more forms when parsing than they produce when formatting. Each entry has the
+/// letters of the directives and their Go forms, which are tried in order.
 const LENIENT: &[(&str, &[&str])] = &[
     ("Lfs", &["999999999"]),
     ("z", &["Z0700", "Z07:00", "Z07"]),
@@ -86,6 +87,8 @@ impl TimeLayout {
     /// An unknown directive.
     pub fn strptime(format: &str) -> Result<Self> {
         let zone_forms = if format.contains("%z") { 3 } else { 1 };
+        // Each form of `%z` is combined with the first form of all other directives, and then with their
+        // second. For example, `%m/%d` gives the layouts `01/02` and `1/_2`.
         let alternative = |number: usize| {
             translate(format, |directive| {
                 let (_, forms) = LENIENT.iter().find(|(names, _)| names.contains(directive))?;
@@ -102,7 +105,9 @@ impl TimeLayout {
     }
 }
 
-/// Parses a time, and fails on an abbreviation that is neither one of `zone` nor the name of a zone.
+/// Parses a time, and resolves its zone abbreviation if the layout has one (`MST`) and no numeric offset. An
+/// abbreviation that `zone` does not use must be the name of a zone, such as `UTC`; otherwise the result is
+/// `None`.
 fn parse_in_named_zone(layout: &str, text: &str, zone: &TimeZone) -> Option<ZonedDateTime> {
     let time = template::parse_time(layout, text, zone)?;
     if !layout.contains("MST")

@@ -1,4 +1,9 @@
-//! The receiver `receiver_creator`. It decides which receivers run for the endpoints of a cluster; the agent runs them.
+//! The receiver `receiver_creator`. It decides which receivers run for the endpoints of a cluster; the agent
+//! runs them.
+//!
+//! `Creator::watch` watches pods, nodes and services. For each endpoint of an object, `discover` chooses the
+//! receiver that its annotations describe, or else every template whose rule matches. `resolve` then expands
+//! the backtick expressions in the settings with the endpoint's variables.
 
 mod annotations;
 mod backticks;
@@ -63,9 +68,9 @@ pub struct Instance {
 pub struct DiscoveredObject {
     /// UID of the object.
     pub uid: String,
-    /// By names that are unique within the object, and that survive a restart.
+    /// The receivers, keyed by names that are unique within the object and stay the same after a restart.
     pub instances: BTreeMap<String, Instance>,
-    /// Why further receivers cannot be created.
+    /// The errors of the receivers that could not be created.
     pub errors: Vec<String>,
 }
 
@@ -169,6 +174,8 @@ impl Creator {
         found
     }
 
+    /// Expands the backtick expressions in `instance`, and adds the resource attributes of the endpoint type.
+    /// The instance's own attributes override those, and an empty template removes an attribute.
     fn resolve(
         &self,
         mut instance: Instance,

@@ -1,4 +1,10 @@
-//! Declarations of metrics, the settings `metrics` and `resource_attributes`, and the encoding of measurements in OTLP.
+//! Declarations of metrics, the settings `metrics` and `resource_attributes`, and the encoding of
+//! measurements in OTLP.
+//!
+//! A receiver declares its metrics in a `Catalog`, which reads from the settings which of them are enabled. A
+//! scrape adds its points to `Resource`s, whether they are enabled or not. `Catalog::select` then removes the
+//! disabled ones, and `Catalog::emit` encodes and sends the rest. Points that differ only in a disabled
+//! attribute are aggregated, for example the times of all CPUs into one sum per state.
 
 use crate::settings::{Filter, Pattern, choice, choices};
 use crate::{Output, REQUEST_BYTES, SCOPE_PREFIX};
@@ -197,7 +203,8 @@ impl Catalog {
         self.metrics.keys().any(|name| name.contains(part))
     }
 
-    /// Removes what the settings disable or exclude.
+    /// Removes disabled metrics and resource attributes, and then the resources that are empty or that a
+    /// filter excludes. It also sorts the points by metric, which `encode` relies on.
     pub fn select(&self, resources: &mut Vec<Resource>) {
         resources.retain_mut(|Resource { attributes, points, .. }| {
             attributes.retain(|pair| self.attributes.contains_key(&*pair.key));
@@ -224,6 +231,8 @@ impl Catalog {
         Ok(())
     }
 
+    /// Appends the fields of an OTLP `ResourceMetrics`: the resource (1), the scope with its metrics (2) and
+    /// the schema URL (3).
     fn encode(&self, resource: &Resource, times_ns: [i64; 2], out: &mut Vec<u8>) {
         put_message(out, 1, |out| put_attributes(out, 1, &resource.attributes));
         put_message(out, 2, |out| {
@@ -239,6 +248,8 @@ impl Catalog {
 }
 
 impl EnabledMetric {
+    /// Appends the fields of an OTLP `Metric`: the name (1), the unit (3), and a gauge (5) or sum (7). Points
+    /// that are equal in the kept attributes are aggregated into one.
     fn encode(&self, name: &str, points: &[Point], [start_ns, now_ns]: [i64; 2], out: &mut Vec<u8>) {
         let mut series: BTreeMap<Vec<_>, Vec<Number>> = BTreeMap::new();
         for point in points {

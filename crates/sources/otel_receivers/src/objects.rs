@@ -226,7 +226,8 @@ impl ObjectReader<'_> {
         }
     }
 
-    /// Sends all objects, and returns the version of their list.
+    /// Lists and sends all objects, and returns the resource version of the list. With `change`, each object
+    /// is sent as a watch event of that type.
     async fn pull(&self, change: Option<&str>) -> Result<String> {
         let (mut pages, mut body) = (self.api.pages(&self.path), Vec::new());
         while let Some(object) = pages.next_object().await? {
@@ -249,7 +250,8 @@ impl ObjectReader<'_> {
         *version = Some(latest.clone());
         let (mut changes, mut body) = (self.api.changes(&self.path, &latest).await?, Vec::new());
         loop {
-            // Changes that have already arrived share one write to the disk.
+            // Changes that have already arrived are batched into one write to disk. The batch is stored when
+            // it is full, or when no further change is ready.
             let ready = changes.next_change().now_or_never();
             if body.len() >= REQUEST_BYTES || !matches!(ready, Some(Ok(Change::Object(..)))) {
                 self.emit(std::mem::take(&mut body)).await?;

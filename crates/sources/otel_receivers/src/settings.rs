@@ -115,7 +115,7 @@ impl Pattern {
 
 /// Selects names.
 pub struct Filter {
-    /// Empty: all names.
+    /// An empty list includes all names.
     pub include: Vec<Pattern>,
     pub exclude: Vec<Pattern>,
 }

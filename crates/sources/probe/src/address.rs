@@ -21,7 +21,7 @@ pub trait Duplex: AsyncRead + AsyncWrite + Send + Unpin {}
 
 impl<T: AsyncRead + AsyncWrite + Send + Unpin> Duplex for T {}
 
-/// How the addresses at both ends are chosen.
+/// The settings that choose the target's address and the source address.
 pub struct AddressChoice {
     prefers_ip4: bool,
     has_fallback: bool,
@@ -50,7 +50,8 @@ impl AddressChoice {
             .ok_or_else(|| Error::unavailable(format!("{host} has no address of the preferred_ip_protocol")))
     }
 
-    /// The address of the target `host`, with the metrics about it. The time is also the phase `resolve` of `phases`.
+    /// Resolves `host`, and reports the lookup time, the IP version and a hash of the address. If `phases`
+    /// names a metric, the time is also added to its phase `resolve`.
     pub async fn resolve(
         &self,
         host: &str,
@@ -112,7 +113,7 @@ pub async fn all_addresses(host: &str) -> Result<Vec<IpAddr>> {
     Ok(found.map_err(failed("no address"))?.map(|address| address.ip()).collect())
 }
 
-/// FNV-1a, by which blackbox exporter shows that an address has changed.
+/// Hashes an address with FNV-1a, as blackbox exporter does to show that an address has changed.
 fn fnv(bytes: &[u8]) -> u32 {
     base::fnv32::fnv1a(bytes.iter().copied())
 }

@@ -6,7 +6,8 @@ use x509_parser::prelude::{FromDer as _, GeneralName, X509Certificate, X509Name}
 const UTF8_STRING: u8 = 0x0c;
 const PRINTABLE_STRING: u8 = 0x13;
 
-/// Parts of a name by the last number of their identifiers `2.5.4.N`, in the order in which Go writes them.
+/// The attributes of a distinguished name, in the order in which Go writes them. Each has the last number of
+/// its OID `2.5.4.N`, and its key.
 const NAME_PARTS: [(u8, &str); 9] = [
     (5, "SERIALNUMBER"),
     (3, "CN"),
@@ -49,6 +50,8 @@ impl Certificate {
     }
 }
 
+/// Formats a distinguished name as Go does, such as `CN=Example,O=Shop`. Attributes that `NAME_PARTS` lacks
+/// follow in reverse order, as `OID=#hex`. The bytes `0x55, 0x04` encode the OID prefix `2.5.4`.
 fn name_text(name: &X509Name<'_>) -> String {
     let parts: Vec<_> =
         name.iter_attributes().map(|part| (part.attr_type().as_bytes(), part.attr_value().data)).collect();
@@ -80,7 +83,8 @@ fn dotted(identifier: &[u8]) -> String {
         .join(".")
 }
 
-/// The form in which Go shows the parts of a name that it does not know, such as a mail address.
+/// Encodes a value as a DER string in hexadecimal. Go shows the attributes of a name that it does not know,
+/// such as an email address, in this form.
 fn hexadecimal_der(text: &[u8]) -> String {
     let is_printable = text.iter().all(|byte| byte.is_ascii_alphanumeric() || b" '()+,-./:=?".contains(byte));
     let tag = if is_printable { PRINTABLE_STRING } else { UTF8_STRING };

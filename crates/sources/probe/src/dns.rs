@@ -16,7 +16,7 @@ use tokio::net::UdpSocket;
 const PHASES: &str = "probe_dns_duration_seconds";
 /// Metrics with the number of records in each section of an answer.
 const SECTIONS: [&str; 3] = ["probe_dns_answer_rrs", "probe_dns_authority_rrs", "probe_dns_additional_rrs"];
-/// Results by their numbers.
+/// Names of the response codes, indexed by their numbers.
 const RESULTS: [&str; 11] = [
     "NOERROR", "FORMERR", "SERVFAIL", "NXDOMAIN", "NOTIMP", "REFUSED", "YXDOMAIN", "YXRRSET", "NXRRSET",
     "NOTAUTH", "NOTZONE",
@@ -72,7 +72,7 @@ pub struct Answer {
     result: &'static str,
     /// Records of each section, as in zone files.
     sections: [Vec<String>; 3],
-    /// Version of the zone, if the answer has it.
+    /// The serial number of the zone, if the answer has an SOA record.
     serial: Option<u32>,
 }
 
@@ -158,6 +158,7 @@ impl DnsProbe {
             let mut answer = vec![0; 4096];
             loop {
                 let length = socket.recv(&mut answer).await?;
+                // Ignore datagrams whose ID, the first two bytes, differs from that of the query.
                 if answer[..length].get(..2) == query.get(..2) {
                     answer.truncate(length);
                     return Ok(answer);
@@ -192,9 +193,10 @@ impl DnsProbe {
     }
 }
 
-/// The message with the DNS query. The library knows fewer types than can be requested.
+/// Encodes the DNS query. This is done by hand because the library knows fewer types than can be requested.
 fn query(config: &DnsProbeConfig) -> Result<Vec<u8>> {
     let name = &config.query_name;
+    // The header: ID 0, the flags, one question, and no records in the other three sections.
     let mut message = vec![0, 0, u8::from(config.recursion_desired), 0, 0, 1, 0, 0, 0, 0, 0, 0];
     if name.is_empty() || name.len() > 254 || name.split('.').any(|part| part.len() > 63) {
         return Err(Error::invalid(format!(
@@ -253,7 +255,7 @@ impl Answer {
     /// Reads a message.
     ///
     /// # Errors
-    /// A text about a damaged one.
+    /// A message that cannot be parsed.
     pub fn parse(bytes: &[u8]) -> Result<Self> {
         let packet =
             Packet::parse(bytes).map_err(|error| Error::unavailable(format!("invalid answer: {error}")))?;
@@ -268,7 +270,7 @@ impl Answer {
     }
 }
 
-/// A record as in zone files. Rare types have no data.
+/// Formats a record as a line of a zone file. The data is left empty for uncommon record types.
 fn record_text(record: &ResourceRecord<'_>) -> String {
     let text = String::from_utf8_lossy;
     let data = match &record.rdata {

@@ -93,6 +93,8 @@ impl GrpcProbe {
             .and_then(|text| text.to_str().ok()?.parse().ok())
             .ok_or_else(|| Error::unavailable("the answer is not one of gRPC"))?;
         report.set("probe_grpc_status_code", &[], f64::from(status));
+        // The message follows a frame header of 5 bytes. `0x08` is the tag of its field 1, the serving
+        // status.
         match (status, body.to_bytes().get(5..)) {
             (0, Some([0x08, state, ..])) => Ok(STATES.get(usize::from(*state)).copied().unwrap_or(STATES[0])),
             (0, _) => Ok(STATES[0]),

@@ -50,9 +50,11 @@ impl IcmpProbe {
             let mut buffer = vec![0; request.len() + IP_HEADER_BYTES_MAX];
             loop {
                 let length = socket.recv(&mut buffer).await?;
+                // The low four bits of an IPv4 header are its length in 32-bit words. Byte 8 is the TTL.
                 let start = if has_ip_header { usize::from(buffer[0] & 0x0f) * 4 } else { 0 };
                 let reply = buffer.get(start..length).unwrap_or_default();
-                // The kernel replaces the identifier; the sequence number and the data are random.
+                // The kernel may replace the identifier, so the reply is recognised by the random sequence
+                // number and payload, which start at byte 6.
                 if reply.first() == Some(&reply_type) && reply.get(6..) == request.get(6..) {
                     return Ok::<_, std::io::Error>(has_ip_header.then_some(buffer[8]));
                 }
@@ -89,6 +91,7 @@ impl IcmpProbe {
     }
 }
 
+/// Builds an echo request of the ICMP type `kind`, with random content and the Internet checksum (RFC 1071).
 fn echo_request(kind: u8, payload_bytes: usize) -> Vec<u8> {
     let mut packet = vec![0; HEADER_BYTES + payload_bytes];
     packet[0] = kind;

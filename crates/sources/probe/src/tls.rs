@@ -15,7 +15,8 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tokio_rustls::TlsConnector;
 
-/// Time after which the files with certificates are read again. Reading those of the system costs more than a probe.
+/// How long loaded certificate files are cached. Reading the system's CA certificates costs more than a
+/// probe.
 const FILES_AGE_MAX: Duration = Duration::from_secs(300);
 
 /// The TLS of a module.
@@ -37,7 +38,7 @@ pub struct Session {
 }
 
 impl Tls {
-    /// TLS that offers `protocols` for its content.
+    /// Creates the TLS settings of a module. `protocols` are offered by ALPN, such as `h2`.
     pub fn new(config: &TlsClientConfig, protocols: &'static [&'static str]) -> Result<Self> {
         if *config != TlsClientConfig::default() {
             network::client_config(config)?;
@@ -93,7 +94,7 @@ impl Tls {
     }
 }
 
-/// The certificate of a module, and whether the server of one handshake has asked for it.
+/// Wraps a module's client certificate, and records whether the server asked for it during one handshake.
 #[derive(Debug)]
 struct ClientCertificate {
     resolver: Arc<dyn ResolvesClientCert>,
@@ -147,6 +148,6 @@ fn chain_expiry(own: &Certificate, sent: &[Certificate]) -> i64 {
             sent.iter().filter(|other| other.subject == signed.issuer && signed.subject != signed.issuer);
         issuers.max_by_key(|issuer| issuer.expiry_seconds)
     });
-    // Certificates can sign each other in a circle.
+    // The length is limited because certificates can sign each other in a cycle.
     chain.take(sent.len()).map(|certificate| certificate.expiry_seconds).min().unwrap_or_default()
 }

@@ -18,7 +18,8 @@ pub fn reason(settings: &JobSettings, found: &[Labels]) -> String {
         let selection = settings.config.kubernetes_sd_configs.first();
         return selection.map_or_else(|| "service discovery finds no targets".to_owned(), nothing_selected);
     }
-    // The targets that pass the most rules are most likely the intended ones.
+    // The targets that pass the most rules are most likely the intended ones. So find the last rule that
+    // drops a target, and collect the values on which it does.
     let (mut last, mut examples) = (None::<(usize, &RelabelConfig)>, BTreeSet::new());
     for labels in found {
         let mut labels = discovered_labels(settings, labels);

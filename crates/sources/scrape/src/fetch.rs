@@ -54,8 +54,10 @@ impl FetchError {
     }
 }
 
-/// Fetches the metrics of a target. Gives up after the timeout of the target. With `checks_connection`, a target that accepts a new
-/// connection in the last fifth of that time counts as slow, and not as unreachable.
+/// Fetches the metrics of a target, and gives up after the target's timeout.
+///
+/// With `checks_connection`, it also opens a new connection once four fifths of the timeout have passed. If
+/// that succeeds, a timeout marks the target as slow rather than unreachable.
 ///
 /// # Errors
 /// There is no answer with status 200, or it is too large.

@@ -1,4 +1,9 @@
 //! One job: watches its discovery, and starts and ends the scrapes of its targets.
+//!
+//! The task `run` wakes up when the settings, the discovered targets or the members of the group change. It
+//! then calls `JobState::synchronize`, which relabels the targets and hands over those that now belong to
+//! another member. Finally, `set_endpoints` starts new targets, updates known ones, and ends those that have
+//! disappeared.
 
 use crate::MetricDescription;
 use crate::context::ScrapeContext;
@@ -58,6 +63,7 @@ type TargetKey = (Labels, String);
 #[derive(Default)]
 struct JobState {
     targets: Mutex<BTreeMap<TargetKey, Target>>,
+    /// The dropped targets that are listed, and the number of all dropped targets.
     dropped: Mutex<(Vec<DroppedTarget>, usize)>,
     /// See [`JobStatus::error`].
     error: Mutex<String>,
@@ -157,7 +163,8 @@ async fn run(
                     }
                 }
             };
-            // Running targets, also those from before a panic of this task, must not be dropped for a list that is still empty.
+            // Wait for the first result of the new discovery. Otherwise its still empty list would end the
+            // running targets, including those that survived a panic of this task.
             let has_targets = !state.targets.lock().is_empty();
             if discovery.is_some() || has_targets {
                 let _ = tokio::time::timeout(DISCOVERY_TIMEOUT, new.ready()).await;
@@ -251,7 +258,8 @@ impl JobState {
             shared.metrics.target_limit.inc();
         }
         let view = shared.group.view();
-        // Discovery may have left out a target that has moved. Its series must not end.
+        // A target that now belongs to another member is handed over without ending its series. Discovery may
+        // already have left it out, so its last known endpoint is checked in that case.
         let has_moved = |key: &TargetKey, target: &mut Target| match endpoints.get(key) {
             Some(endpoint) => !is_own(&view, endpoint),
             None => target.endpoint().is_some_and(|endpoint| !is_own(&view, &endpoint)),

@@ -48,7 +48,7 @@ pub trait OwnProber: Send + Sync + 'static {
     /// The metrics of a probe as text, in time for a scrape that ends after `timeout`. An empty `module` is the default one.
     ///
     /// # Errors
-    /// The probe cannot be made. One that fails is no error.
+    /// The probe cannot be run. A probe that runs and fails is not an error.
     fn probe<'a>(
         &'a self,
         module: &'a str,

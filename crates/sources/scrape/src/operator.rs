@@ -1,7 +1,7 @@
 //! Jobs from the objects of the Prometheus operator: ServiceMonitor, PodMonitor, Probe and ScrapeConfig.
 //!
-//! Each object becomes the jobs that the operator would write for Prometheus, with the same names and labels. An object that cannot be
-//! used is left out and reported; the others go on.
+//! Each object becomes the jobs that the operator would write for Prometheus, with the same names and labels.
+//! An object that cannot be used is left out and reported, and does not affect the others.
 
 mod fields;
 mod jobs;
@@ -62,7 +62,7 @@ impl MonitorKind {
         }
     }
 
-    /// Beginning of the names of jobs.
+    /// The prefix of the job names for this kind.
     pub fn name(self) -> &'static str {
         match self {
             Self::Service => "serviceMonitor",
@@ -104,7 +104,7 @@ pub struct Monitors {
 }
 
 impl Monitors {
-    /// Checks the settings that do not depend on the place where the process runs.
+    /// Checks the settings that do not depend on the environment in which the process runs.
     ///
     /// # Errors
     /// [`base::ErrorKind::Invalid`] with the key.
@@ -130,7 +130,7 @@ impl Monitors {
         Ok(())
     }
 
-    /// The objects of `kind`. Sends no request.
+    /// Prepares to watch the objects of `kind`. Sends no request.
     ///
     /// # Errors
     /// [`base::ErrorKind::Invalid`] for settings that cannot be used, and without a cluster.

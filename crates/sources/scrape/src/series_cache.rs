@@ -1,4 +1,8 @@
-//! Series that the scrapes of a target have shown. Scrapes repeat the same series, so labels are built only once for each.
+//! Caches the series of a target. Scrapes repeat the same series, so labels are built only once for each.
+//!
+//! The cache also finds the series that need a staleness marker. `begin` numbers each scrape, and a series
+//! records the number of the last scrape that had it. `succeed` then ends the live series with an older
+//! number, and `fail` ends all live series.
 
 use crate::MetricDescription;
 use foldhash::fast::RandomState;
@@ -67,7 +71,8 @@ impl SeriesCache {
         self.series.entry(series.into()).insert(cached).into_mut()
     }
 
-    /// Ends a successful scrape. Calls `end` for each series that it did not show, and forgets these.
+    /// Finishes a successful scrape, and forgets the series that it did not show. Calls `end` for those that
+    /// were live.
     pub fn succeed(&mut self, end: impl FnMut(Labels)) {
         self.is_up = true;
         let Self { series, orphans, round, .. } = self;
@@ -100,7 +105,7 @@ impl SeriesCache {
         self.orphans.drain().for_each(end);
     }
 
-    /// Series that the last scrape has passed on, including those with their own times.
+    /// The series that the last scrape passed on, including those with explicit timestamps.
     pub fn last_series(&self) -> impl Iterator<Item = &Labels> {
         self.series.values().flat_map(|cached| &cached.labels).chain(&self.orphans).filter(|_| self.is_up)
     }

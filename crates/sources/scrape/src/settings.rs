@@ -230,6 +230,7 @@ fn accept(
     only_legacy: bool,
 ) -> Result<String> {
     let names: Vec<&str> = match (&config.scrape_protocols[..], &global.scrape_protocols[..]) {
+        // By default, the first protocol, protobuf, is requested only for native histograms.
         ([], []) => PROTOCOLS.iter().skip(usize::from(!has_native)).map(|(name, _)| *name).collect(),
         ([], names) | (names, _) => names.iter().map(String::as_str).collect(),
     };

@@ -1,7 +1,8 @@
 //! Divides targets among the nodes of a cluster that have discovered them (`docs/internals/design/cluster.md#scraping`).
 //!
-//! Each node tells the others which targets it has, and all derive the same owner from these [`Claims`]. While they disagree, two
-//! nodes scrape a target at the same scheduled times, so their samples count once.
+//! Each node tells the others which targets it has, and all derive the same owner from these [`Claims`].
+//! While the nodes disagree, two of them may scrape the same target. They do so at the same scheduled times,
+//! so their samples count only once.
 
 mod claims;
 mod messages;
@@ -199,7 +200,7 @@ impl Share {
     /// Sends `message` to the node `name`.
     ///
     /// # Errors
-    /// It does not answer, as a node of an earlier release does.
+    /// The node does not answer, for example because it runs an earlier release.
     pub async fn ask<T: DeserializeOwned>(
         &self,
         name: &str,

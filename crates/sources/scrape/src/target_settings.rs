@@ -13,6 +13,6 @@ pub struct TargetSettings {
     pub endpoint: Arc<Endpoint>,
     /// Client for requests.
     pub client: HttpClient,
-    /// Error of all scrapes, because the job has too many targets.
+    /// If set, every scrape fails with this error, because the job has too many targets.
     pub error: Option<String>,
 }

@@ -9,7 +9,7 @@ use otel_operators::cri::CriLine;
 use std::collections::BTreeMap;
 use std::sync::{Arc, LazyLock};
 
-/// Longest joined line, unless the settings name another.
+/// Default maximum size of a joined line.
 const LINE_BYTES_MAX: usize = 256 << 10;
 /// A partial line whose remainder never arrives is released after this time.
 const PART_NS_MAX: i64 = 10 * base::unit::SECOND_NS;
@@ -39,6 +39,7 @@ pub enum Format {
 
 /// Buffered partial lines, by source and stream.
 struct Parts {
+    /// The joined parts so far, with the time in Unix nanoseconds at which the last part arrived.
     entries: BTreeMap<(SourceId, String), (Entry, i64)>,
     streams_max: usize,
     bytes_max: usize,
@@ -97,7 +98,8 @@ struct LinePart {
     is_part: bool,
 }
 
-/// Reads the CRI format. The entry becomes the text, with its time and stream. `None` for another format.
+/// Parses a line in the CRI format, and gives `entry` its text, time and stream. Returns `None` for another
+/// format.
 fn read_cri(entry: &mut Entry) -> Option<LinePart> {
     let line = CriLine::split(entry.line.as_bytes())?;
     let time = str::from_utf8(line.time).ok()?.to_owned();
@@ -150,6 +152,8 @@ fn read_docker(entry: &mut Entry) -> Option<LinePart> {
 
 impl Parts {
     /// Appends `entry` to the buffered parts of its line. Returns the line once it is complete or too long.
+    /// If the line stays incomplete and the buffer is full, the line that has waited longest is evicted and
+    /// returned instead.
     fn join(&mut self, mut entry: Entry, stream: &str, is_part: bool) -> Option<Entry> {
         // Most lines are complete, and no part waits.
         let first = if self.entries.is_empty() {

@@ -36,7 +36,8 @@ pub struct Entry {
     pub route: Option<Arc<Route>>,
     /// The log record, in a job with a `receiver`. It takes the place of the line and its metadata.
     pub record: Option<Box<LogRecord>>,
-    /// The decisions about its source, if the status shows that source.
+    /// Records what the stages did with the lines of this source. `None` if the status does not show the
+    /// source.
     pub decisions: Option<Arc<SourceDecisions>>,
 }
 
@@ -112,6 +113,8 @@ impl EntryLabels {
     /// Sets a label.
     pub fn set(&mut self, name: &str, value: &str) {
         let (old, name, value) = (self.current().bytes(), name.as_bytes(), value.as_bytes());
+        // The encoded labels are sorted by name. Find the bytes `start..end` that the new pair replaces: the
+        // old pair with that name, or an empty range at the insertion point.
         let (mut rest, mut start, mut end) = (old, 0, 0);
         while let (Some(own), Some(own_value)) =
             (varint::take_bytes(&mut rest), varint::take_bytes(&mut rest))

@@ -24,7 +24,7 @@ pub struct Json {
 
 /// A JMESPath expression.
 enum Expression {
-    /// Names of nested fields, which most expressions are.
+    /// A plain path of nested field names, such as `a.b`. Most expressions have this form.
     Path(Vec<String>),
     Other(jmespath::Expression<'static>),
 }
@@ -111,7 +111,8 @@ impl Expression {
     }
 }
 
-/// The items between a pair of brackets, as far as they are read.
+/// The state of `depth_bound` for the comma-separated items within one pair of brackets, as far as they have
+/// been read.
 #[derive(Default)]
 struct Group {
     earlier_items_depth: usize,
@@ -126,12 +127,16 @@ impl Group {
         self.earlier_items_depth.max(self.operators + self.inner_depth)
     }
 
+    /// Returns this group after its nested group `inner` has been closed.
     fn around(self, inner: &Self) -> Self {
         Self { inner_depth: self.inner_depth.max(inner.depth()), ..self }
     }
 }
 
-/// An upper bound on the depth of the syntax tree of `text`, counted in operators and brackets. `text` may be invalid.
+/// Returns an upper bound on the depth of the syntax tree of `text`, which may be invalid.
+///
+/// Each operator and opening bracket counts as one level. Of the items in a comma-separated list, only the
+/// deepest counts. Quoted text is skipped. For example, `a.b[c.d, e]` has the bound 3.
 fn depth_bound(text: &str) -> usize {
     let (mut group, mut outer_groups) = (Group::default(), Vec::<Group>::new());
     let mut bytes = text.bytes().peekable();
@@ -158,7 +163,7 @@ fn depth_bound(text: &str) -> usize {
     outer_groups.into_iter().rfold(group, |inner, outer| outer.around(&inner)).depth()
 }
 
-/// Objects and lists become JSON again.
+/// Converts a JSON value to an extracted value. Objects and lists become JSON text, and `null` gives `None`.
 fn to_value(value: serde_json::Value) -> Option<Value> {
     Some(match value {
         serde_json::Value::Null => return None,

@@ -80,7 +80,7 @@ trait Stage: Send {
     /// Processes a line. Returns `None` if the stage drops the line or holds it back.
     fn apply(&mut self, entry: Entry) -> Option<Entry>;
 
-    /// Learns from lines before it processes them.
+    /// Shows the stage lines of a source before it processes them, so that it can learn from them.
     fn learn(&mut self, _source: SourceId, _lines: &[&str], _age: LineAge) {}
 
     /// Whether the stage can hold lines back. Such a stage must also implement `flush` and `kept_from`.
@@ -93,12 +93,13 @@ trait Stage: Send {
         false
     }
 
-    /// Whether one line can make the stage give out several, which the next flush releases.
+    /// Whether the stage can turn one line into several, which the next flush releases.
     fn can_split(&self) -> bool {
         false
     }
 
-    /// Whether a line for which `apply` returns nothing is dropped. Other stages count the lines that they drop themselves.
+    /// Whether `None` from `apply` means that the line was dropped, so that the pipeline must count it. Other
+    /// stages count their dropped lines themselves.
     fn drops_missing_lines(&self) -> bool {
         !self.can_keep() && !self.can_split()
     }
@@ -208,6 +209,8 @@ impl Pipeline {
             && config.kubernetes_sd_configs.is_empty())
             || config.command.is_some()
             || config.stdin.is_some();
+        // `find_times` must see the application's text, so it runs after a first stage that unwraps the
+        // container runtime's format.
         let (place, kind) = if has_containers || config.pipeline_stages.first().is_some_and(unwraps) {
             (1, find::LineKind::Container)
         } else if has_text {
@@ -223,7 +226,8 @@ impl Pipeline {
         Ok(pipeline)
     }
 
-    /// Sends lines on to `next`: some servers and steps, and further stages. Without any, they go to all servers.
+    /// Sets where lines go after the last stage: to the servers and steps of the route, and as a copy to each
+    /// further pipeline. With `None`, they go to all servers.
     pub fn lead_to(&mut self, next: Option<(Route, Vec<Self>)>) {
         self.end = match next {
             None => End::All,
@@ -462,7 +466,7 @@ fn parse_stage(name: &str, value: &Value, context: &StageContext) -> Result<Box<
 const CHOOSING: &[&str] =
     &["drop", "limit", "luhn", "match", "replace", "sampling", "secretfilter", "tenant", "transform"];
 
-/// Rejects unknown keys in a stage that chooses lines.
+/// Rejects unknown keys if the stage is one of `CHOOSING`.
 fn check_keys(name: &str, value: &Value) -> Result<()> {
     let known = settings::STAGES.iter().find(|(stage, _)| *stage == name && CHOOSING.contains(stage));
     let Some((_, known)) = known else { return Ok(()) };

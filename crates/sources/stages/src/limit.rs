@@ -34,7 +34,9 @@ impl Limit {
         Ok(Self { config, clock, metrics, tokens: HashMap::new(), pause: Duration::ZERO })
     }
 
-    /// Takes a token from the bucket of `value`. A negative count means that the token was borrowed from the future.
+    /// Takes a token from the bucket of `value`, and returns the tokens left. A negative result means that
+    /// the line exceeds the rate. With `drop`, no token is taken then. Otherwise the result is the debt that
+    /// the source must pay off by pausing.
     fn take(&mut self, value: &str) -> f64 {
         let now_ns = self.clock.now_ns();
         let full = TokenBucket::full(self.config.burst, now_ns);

@@ -88,7 +88,8 @@ impl Input {
     }
 }
 
-/// Stages and relabelling rules work on lines and labels, which a log record does not have.
+/// Rejects the keys of a job that do not apply to a receiver. Stages and relabelling rules work on lines and
+/// labels, which a log record does not have.
 fn check_other_keys(job: &LogSourceConfig) -> Result<()> {
     let LogSourceConfig { job_name, receiver, importance, send_to, .. } = job.clone();
     if *job == (LogSourceConfig { job_name, receiver, importance, send_to, ..LogSourceConfig::default() }) {

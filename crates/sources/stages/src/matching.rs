@@ -60,6 +60,8 @@ pub fn parse_selector(selector: &str) -> Result<Expr> {
     let Some(matchers) = selector.trim_start().strip_prefix('{').filter(|_| parsed.is_err()) else {
         return parsed;
     };
+    // The query parser may have rejected the selector only because it matches streams without labels. Try
+    // again with a placeholder matcher, and remove that from the result.
     let comma = if matchers.trim_start().starts_with('}') { "" } else { "," };
     match parse_and_warn(&format!("{{{ANY_LABEL}=\"x\"{comma}{matchers}")) {
         Ok(Expr::Log(mut selector)) => {

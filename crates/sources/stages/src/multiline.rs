@@ -1,4 +1,5 @@
-//! `multiline`: joins lines until one begins a new entry. Lines pass one by one until their stream has had a first line.
+//! `multiline`: joins lines into one entry until a line matches `firstline`. Until a stream has had such a
+//! line, its lines pass through unjoined.
 
 use super::{Flush, Stage, StageContext};
 use crate::entry::{Entry, SourceId};
@@ -20,7 +21,7 @@ pub struct Multiline {
     wait_ns: i64,
     lines_max: usize,
     clock: Clock,
-    /// Entries that may go on, by source and stream.
+    /// Entries to which more lines may be appended, by source and stream.
     open: BTreeMap<(SourceId, Labels), OpenEntry>,
     /// Fingerprints of the streams that have had a first line.
     started: HashSet<u64>,

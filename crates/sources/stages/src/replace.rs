@@ -36,8 +36,12 @@ impl Replace {
         Ok(Self { regex, groups, source: config.source.clone(), text })
     }
 
-    /// `text` with all groups replaced, and the new texts of the named groups in the first match. `None` if the expression does not match.
+    /// Replaces the capture groups of every match in `text`. Returns the new text, and the replacements of
+    /// the named groups in the first match. Returns `None` if nothing is replaced or the text budget is used
+    /// up.
     fn replace(&mut self, entry: &Entry, text: &str) -> Option<(String, NamedTexts)> {
+        // `copied` is the offset in `text` up to which `out` is complete, or `None` before the first
+        // replacement.
         let (mut out, mut named, mut copied) = (String::new(), Vec::new(), None);
         for (number, captures) in (0..).zip(self.regex.captures_all(text.as_bytes())) {
             // Without groups, the whole match is replaced.

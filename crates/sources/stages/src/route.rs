@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-/// Names of the servers that get something; `None` if all do.
+/// Names of the servers that receive the data; `None` means all servers.
 pub type Servers = Option<Arc<[String]>>;
 
 /// Where data go next.

@@ -32,7 +32,8 @@ pub struct Timestamp {
     source: String,
     formats: Vec<Format>,
     zone: TimeZone,
-    /// Time of the last line of each stream; `None` unless lines whose time cannot be parsed get this time.
+    /// The last time of each stream, for `action_on_failure: fudge`. A line whose time cannot be parsed gets
+    /// this time plus 1 ns. `None` for `skip`.
     last: Option<HashMap<Labels, i64>>,
     clock: Clock,
     /// The time format in the status, for lines that match and for the others.
@@ -121,7 +122,8 @@ impl Format {
         }
     }
 
-    /// Unix nanoseconds of `text`. A date without a year gets the newest one that is not in the future.
+    /// Parses `text` into Unix nanoseconds. A date without a year gets the latest year that puts it at most
+    /// one day in the future.
     fn parse(&self, text: &str, zone: &TimeZone, now_ns: i64) -> Option<i64> {
         let layout = match self {
             Self::Unix(unit_ns) => return unix_ns(text, *unit_ns),
@@ -164,7 +166,8 @@ fn unix_ns(text: &str, unit_ns: i64) -> Option<i64> {
 
 /// Unix nanoseconds of a time such as `2019-01-01T01:00:00.000000001Z`.
 pub fn rfc3339_ns(text: &str) -> Option<i64> {
-    // The parser accepts more, such as a time zone in brackets.
+    // The parser accepts more than RFC 3339, so first check that the separator follows a date of ten
+    // characters.
     let is_plain = text.as_bytes().get(10).is_some_and(|byte| matches!(byte, b'T' | b't' | b' '));
     let instant: Instant = is_plain.then(|| text.parse().ok())??;
     i64::try_from(instant.as_nanosecond()).ok()

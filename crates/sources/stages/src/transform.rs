@@ -1,4 +1,8 @@
-//! `transform`: runs statements of OTTL on a line.
+//! `transform`: runs OTTL statements on a line.
+//!
+//! The line is converted to an OTLP log record, and back after the statements. Its labels become resource
+//! attributes, its metadata the record's attributes, its text the body (field 5), and its time field 1. A
+//! severity text (field 3) that a statement sets becomes the metadata `severity_text`.
 
 use super::{Stage, StageContext};
 use crate::entry::Entry;

@@ -97,6 +97,7 @@ impl Series {
     /// Returns the number of series that a server sees.
     pub fn row_count(&self) -> usize {
         match &self.detail {
+            // A histogram also has `_sum`, `_count` and the bucket `+Inf`; a summary has `_sum` and `_count`.
             Detail::Buckets(counts) => counts.len() + 3,
             Detail::Quantiles(_) => self.target.options.quantiles.len() + 2,
             _ => 1,
@@ -153,7 +154,9 @@ impl Series {
         self.is_flushed && ttl_ns > 0 && now_ns - self.updated_ns >= ttl_ns
     }
 
-    /// Takes the values at `ts_ms`. A new counter gets a 0 between `first_ms` and that time.
+    /// Takes a snapshot of the values at `ts_ms`. At its first flush, a counter also gets an earlier sample
+    /// of 0: at the time of its first value, but not before `first_ms`. With `ends`, a staleness marker
+    /// follows.
     pub fn flush(&mut self, labels: Arc<[u8]>, first_ms: i64, ts_ms: i64, ends: bool) -> Snapshot {
         let (value, details) = match &mut self.detail {
             Detail::None => (self.value, Vec::new()),
@@ -233,7 +236,8 @@ impl Snapshot {
         let mut below = 0.0;
         for (bound, count) in options.buckets.iter().zip(&self.details) {
             below += count;
-            // Sums of fractional weights are rounded differently.
+            // Sums of fractional weights are rounded differently, so a bucket could otherwise exceed the
+            // count.
             add("_bucket", Some(*bound), self.count.min(below));
         }
         add("_bucket", Some(f64::INFINITY), self.count);

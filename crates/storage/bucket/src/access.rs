@@ -26,7 +26,8 @@ impl Bucket {
 
     /// Makes one request with `access`, which changes no data.
     ///
-    /// The cause of the failure, without tenant or object names. No response within `limit` counts as a failure.
+    /// If the bucket is unavailable, the error gives the cause without tenant or object names. No response
+    /// within `limit` counts as a failure.
     pub async fn try_access(&self, access: Access, limit: Duration) -> Result<()> {
         let availability = &self.inner.requests.availability;
         let answers = availability.answers();

@@ -51,7 +51,8 @@ pub struct Backend {
     pub checksums: Option<Arc<ChecksumUploads>>,
     /// Set if objects are created without conditional puts.
     pub single_writer: Option<Arc<SingleWriter>>,
-    /// Set if the objects move here from another bucket, which gets all requests until the move has ended.
+    /// Set while the objects are being moved here from another bucket, which receives all requests until the
+    /// move ends.
     pub route: Option<Arc<dyn Router>>,
 }
 

@@ -220,6 +220,8 @@ impl Bucket {
         }
     }
 
+    /// Counts the deferred changes, and then changes the mark if an announcement is outstanding. The mark is
+    /// left alone while the counters show all changes. Only the first of a series of failures is logged.
     async fn announce_owed(&self) {
         if self.outage().is_none() {
             let (root, folders) =
@@ -307,6 +309,8 @@ impl Bucket {
             };
             known.lock().written_at = Some(Instant::now());
             let root = self.root();
+            // The overwrite starts after `OVERWRITE_DELAY`, so it only happens if the deletion is slow or
+            // fails.
             select_ok([root.delete(NAME), Box::pin(root.overwrite_mark())]).await?;
             self.forget_listings();
             let mut known = known.lock();
@@ -422,7 +426,8 @@ impl Bucket {
         })
     }
 
-    /// Returns `None` if another process creates the mark at the same time, and during the [`CREATION_PAUSE`].
+    /// Reads the mark, or creates it if it is missing. Returns `None` if another process creates it at the
+    /// same time, or if the store has a rate limit and the [`CREATION_PAUSE`] has not passed.
     async fn read_or_create_mark(&self) -> Result<Option<Bytes>> {
         match self.get(NAME).await {
             Err(error) if error.kind() == ErrorKind::Missing => {}

@@ -92,6 +92,8 @@ struct State {
     attempt: Option<watch::Receiver<Option<Result<()>>>>,
     /// Whether these settings have ever worked; `None` before the first attempt.
     was_used: Option<bool>,
+    /// Whether an attempt has ended without a clear answer. The store may then be starting, and gets
+    /// `SETUP_TIME`.
     was_away: bool,
     /// The time since which every attempt has failed because of a wrong setting.
     wrong_since: Option<Instant>,
@@ -194,8 +196,9 @@ impl Bucket {
     /// Checks the store unless there already is a verdict. Concurrent callers share one attempt, which continues even if they are
     /// cancelled.
     ///
-    /// [`ErrorKind::Invalid`] if the store is rejected, because it could lose data or because a setting that has never worked is provably
-    /// wrong. [`ErrorKind::Unavailable`] if the store gave no clear answer.
+    /// Fails with [`ErrorKind::Invalid`] if the store is rejected, because it could lose data or because a
+    /// setting that has never worked is provably wrong. Fails with [`ErrorKind::Unavailable`] if the store
+    /// gave no clear answer.
     pub fn check(&self) -> BoxFuture<'_, Result<()>> {
         Box::pin(async move {
             let verdict = self.inner.check.verdict.borrow().clone();
@@ -226,6 +229,7 @@ impl Bucket {
         }
     }
 
+    /// Returns a receiver for the result of the running attempt, and starts an attempt if none is running.
     fn join_attempt(&self) -> watch::Receiver<Option<Result<()>>> {
         let mut state = self.inner.check.state.lock();
         let is_running = |attempt: &&watch::Receiver<Option<Result<()>>>| {
@@ -275,6 +279,8 @@ impl Bucket {
             }
             (_, None) => {
                 let flaw = self.try_conditional_puts(crate::create_only::CHECK_NAME).await?;
+                // The race of concurrent writers is needed only in a cluster. It is skipped if an earlier
+                // process passed it, unless `doubt_check` has since asked for a new check.
                 if flaw.is_some() || writers == Writers::SingleServer || is_adopted && !is_doubted {
                     return Ok(flaw);
                 }
@@ -315,6 +321,8 @@ impl Bucket {
                     _ => error.to_string(),
                 };
                 let lasted = state.wrong_since.get_or_insert_with(Instant::now).elapsed();
+                // Settings that have worked before never lead to a refusal. A store that has just come up is
+                // refused only after `SETUP_TIME`.
                 if state.was_used == Some(true) || state.was_away && lasted < SETUP_TIME {
                     return Err(Error::unavailable(text));
                 }

@@ -1,4 +1,9 @@
-//! Outages of one folder in a bucket that otherwise works. Object stores throttle and authorise requests by prefix.
+//! Outages of one folder in a bucket that otherwise works. Object stores throttle and authorise requests by
+//! prefix.
+//!
+//! If a read in `unless_folder_away` is slow or fails as unavailable, it starts a round of probes of its
+//! folder (`probe_folder`), which concurrent reads share. If no probe is answered but a request outside the
+//! folder is, the folder has an outage. Its reads then fail at once, until a later probe is answered.
 
 use crate::Bucket;
 use base::{Error, ErrorKind, Result};
@@ -133,7 +138,8 @@ impl Bucket {
         sleep(PROBE_INTERVAL).await;
     }
 
-    /// Sends overlapping probes, because a throttled request waits seconds for its next attempt.
+    /// Whether any of up to `PROBES` probes of `name` is answered. They overlap, because a throttled request
+    /// waits seconds for its next attempt.
     async fn answers_any(&self, name: &str) -> bool {
         let mut probes = FuturesUnordered::new();
         for _ in 0..PROBES {

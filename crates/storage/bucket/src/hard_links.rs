@@ -12,7 +12,7 @@ const UNSUPPORTED: [Errno; 6] =
 
 /// Links an empty file in `directory`, and removes it. Does blocking disk I/O.
 ///
-/// [`base::ErrorKind::Unavailable`] if files cannot currently be created in the directory.
+/// Fails with [`base::ErrorKind::Unavailable`] if files cannot currently be created in the directory.
 pub fn find_flaw(directory: &Path) -> Result<Option<Flaw>> {
     // These are names of temporary files, which are never listed, and are cleaned up after a crash.
     let number = rand::random::<u64>();

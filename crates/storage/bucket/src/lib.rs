@@ -449,6 +449,8 @@ impl Bucket {
         self.read_ranges(name, object_bytes, ranges, Rounding::Pages, requests, Sources::Backend)
     }
 
+    /// Reads ranges from a local file, through the disk cache, or directly from the remote backend. An object
+    /// whose size differs from `object_bytes` is reported as corrupt if the read fails.
     fn read_ranges<'a>(
         &'a self,
         name: &'a str,
@@ -659,7 +661,8 @@ impl Bucket {
     /// Evicts all objects except `names` from the disk cache, because the others were deleted. Objects added by [`Bucket::put_cached`] are
     /// kept for some minutes, unless an earlier call listed them in `names`.
     ///
-    /// [`ErrorKind::Bug`]; [`ErrorKind::Invalid`] if one of `names` is not a valid object name.
+    /// Fails with [`ErrorKind::Invalid`] if one of `names` is not a valid object name. It can also fail with
+    /// [`ErrorKind::Bug`].
     pub fn retain_cached<'a>(&'a self, names: &'a [&'a str]) -> BoxFuture<'a, Result<()>> {
         Box::pin(async move {
             let Some(cache) = &self.inner.cache else { return Ok(()) };

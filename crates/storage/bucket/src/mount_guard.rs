@@ -39,7 +39,7 @@ impl MountGuard {
 
     /// Checks that the directory still has its content.
     ///
-    /// [`base::ErrorKind::Unavailable`] if the directory once had objects and is now empty.
+    /// Fails with [`base::ErrorKind::Unavailable`] if the directory once had objects and is now empty.
     pub async fn check(self: &Arc<Self>) -> Result<()> {
         let guard = self.clone();
         let is_missing = base::task::run_blocking(move || guard.look()).await;
@@ -118,7 +118,7 @@ impl Bucket {
 
     /// Checks that the bucket's directory is still mounted.
     ///
-    /// [`base::ErrorKind::Unavailable`] if the directory once had objects and is now empty.
+    /// Fails with [`base::ErrorKind::Unavailable`] if the directory once had objects and is now empty.
     pub async fn check_mount(&self) -> Result<()> {
         self.inner.requests.check_mount().await
     }

@@ -248,8 +248,9 @@ impl Move {
         }
     }
 
-    /// Registers this process in the new bucket. If it is the copier, it then copies the objects and requests a pause. Returns only if both
-    /// storage settings refer to the same objects.
+    /// Registers this process in the new bucket. If it is the copier, it then copies the objects and requests
+    /// a pause. Returns only if both storage settings refer to the same objects; otherwise `run` cancels it
+    /// when the next step appears.
     async fn prepare_pause(&self, position: &Position, copier: &mut Synchronizer<'_>, backoff: &mut Backoff) {
         loop {
             if self.state.lock().failures.is_some() {
@@ -279,7 +280,8 @@ impl Move {
         position.append(&self.route.previous, &Step::Pause { copier: own.key() }).await
     }
 
-    /// Waits until all members can use the new bucket, and this process is the one that copies. Returns this process.
+    /// Waits until all members have registered in the new bucket, and this process is the copier, which is
+    /// the first of the running processes in sort order. Returns this process.
     async fn wait_for_turn(&self) -> Result<Process> {
         loop {
             if let Some(get) = self.participants.get() {
@@ -302,7 +304,8 @@ impl Move {
         }
     }
 
-    /// Confirms the pause at `position`. The process with `copier_key` then ends it.
+    /// Confirms the pause at `position`. If this process is the copier, it then copies the last objects and
+    /// ends the pause: with `Switch`, or with `Run` after a failure.
     async fn serve_pause(&self, position: &Position, copier_key: &str, copier: &mut Synchronizer<'_>) {
         self.set_activity("writes wait while the last objects are copied".to_owned());
         let Some(participants) = self.participants.get() else { return };

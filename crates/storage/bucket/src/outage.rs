@@ -106,6 +106,8 @@ impl Bucket {
             let (availability, mut probe) = (&self.inner.requests.availability, self.probe(age_max));
             let ended =
                 timeout_at(probe.sent_at + PROBE_TIMEOUT, probe.result.wait_for(Option::is_some)).await;
+            // The result of a probe is its duration and, if it failed, the cause. `None` means that it has
+            // not ended in time.
             let cause = match ended.ok().and_then(|result| result.ok()?.clone()) {
                 Some((_, None)) => return Ok(()),
                 Some((_, Some(cause))) if probe.sent_at.elapsed() <= PROBE_TIMEOUT => cause,

@@ -60,7 +60,8 @@ impl Bucket {
     /// Reads ranges like [`Bucket::get_ranges_counted`], but waits only as long as [`Bucket::unless_away`], and then reads the caches
     /// of other nodes. `rounding` says how much more the disk cache fetches.
     ///
-    /// Errors of [`Bucket::get_ranges`]. Use [`Bucket::is_outage`] to check whether an outage caused the error.
+    /// Fails with the errors of [`Bucket::get_ranges`]. Use [`Bucket::is_outage`] to check whether an outage
+    /// caused the error.
     pub fn get_ranges_anywhere<'a>(
         &'a self,
         name: &'a str,
@@ -152,7 +153,8 @@ impl Bucket {
 
     /// Drops an object from the disk cache, so that the next read fetches it again.
     ///
-    /// [`base::ErrorKind::Bug`]; [`base::ErrorKind::Invalid`] if `name` is not a valid object name.
+    /// Fails with [`base::ErrorKind::Invalid`] if `name` is not a valid object name. It can also fail with
+    /// [`base::ErrorKind::Bug`].
     pub fn remove_cached<'a>(&'a self, name: &'a str) -> BoxFuture<'a, Result<()>> {
         Box::pin(async move {
             let Some(cache) = &self.inner.cache else { return Ok(()) };

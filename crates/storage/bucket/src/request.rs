@@ -1,5 +1,10 @@
 //! Requests to a storage backend with timeouts and retries. Every request can be repeated: objects are
 //! immutable, and whoever creates one checks afterwards whether it won.
+//!
+//! A request passes through three layers. `execute_with_progress` checks admission, and records the result in
+//! the metrics and in `Availability`. `send_if_mounted` guards against an unmounted directory.
+//! `send_with_retries` makes the attempts: a failed one is retried up to `retries_max` times, and a throttled
+//! one until the time is used up.
 
 use crate::Access;
 use crate::admission::AdmissionGate;
@@ -156,9 +161,11 @@ impl RequestExecutor {
     /// Calls `send` until it succeeds, fails permanently, or retries or time are used up.
     ///
     /// # Errors
-    /// They name backend, operation and object: [`ErrorKind::Missing`], [`ErrorKind::Conflict`] when the object
-    /// exists already, [`ErrorKind::Invalid`] for an impossible name or a request that the backend does not have, and
-    /// [`ErrorKind::Unavailable`] for everything else, timeouts included.
+    /// The messages name the backend, the operation and the object. The kind is [`ErrorKind::Missing`] if the
+    /// object does not exist, [`ErrorKind::Conflict`] if it exists already, [`ErrorKind::Invalid`] for an
+    /// impossible name or a request that the store does not implement, [`ErrorKind::Bug`] for an operation
+    /// that the client does not support, and [`ErrorKind::Unavailable`] for everything else, timeouts
+    /// included.
     pub async fn execute<T, F>(&self, request: Request<'_>, send: impl Fn() -> F) -> Result<T>
     where
         F: Future<Output = object_store::Result<T>>,

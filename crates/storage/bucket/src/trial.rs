@@ -99,6 +99,8 @@ impl Trial {
         self.note_flaw(ability, result.map(|()| None))
     }
 
+    /// Records the result for `ability`, and returns whether it has worked. A flaw lowers `safe_for`, and an
+    /// error clears it.
     fn note_flaw(&mut self, ability: &'static str, found: Result<Option<Flaw>>) -> bool {
         let reason = match found {
             Ok(None) => None,

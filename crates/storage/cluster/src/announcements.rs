@@ -1,4 +1,10 @@
-//! Tells the other nodes which disks hold copies of this node's rows, always before this node acknowledges the rows.
+//! Tells the other nodes which disks hold copies of this node's rows, always before this node acknowledges
+//! the rows.
+//!
+//! An announcement is a list of `CopySet`s. `announce` adds a set if none yet stands for a record's copies,
+//! and `prune` withdraws the sets whose records have all been flushed. Both call `publish`, which writes the
+//! announcement to the list of disks in the bucket, and to this node's gossip record. If the bucket write
+//! fails, the next `prune` repeats it.
 
 use crate::disk_list::DiskList;
 use crate::disks::{CopySet, Disk};
@@ -126,6 +132,7 @@ impl Announcements {
                 }
             }
             sets.sort_by(|(a, _), (b, _)| a.cmp(b));
+            // Merge equal sets, keeping the latest position for each log.
             sets.dedup_by(|(a, from), (b, into)| {
                 let is_same = a == b;
                 if is_same {

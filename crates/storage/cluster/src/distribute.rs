@@ -5,10 +5,12 @@
 //!                           └▶ other node: operation `append`
 //! ```
 //!
-//! - A node that is not reached, or takes no rows, is passed over at once: the next in rank gets the batch.
-//! - When a node gives no answer for a second, the next in rank gets the same bytes, too, and the first acknowledgement
-//!   counts. Rows that are stored twice are one row to every reader.
-//! - A node without memory for new rows is busy and not passed over. Otherwise its load would fill the next one.
+//! A node that is unreachable or accepts no rows is skipped at once, and the next in rank gets the batch. If
+//! a node does not answer within a second, the next in rank gets the same bytes too, and the first
+//! acknowledgement counts. Readers deduplicate rows that are stored twice.
+//!
+//! A node without memory for new rows reports that it is busy, and is not skipped. Otherwise its load would
+//! fill the next node.
 
 mod ack;
 mod owner;
@@ -68,7 +70,7 @@ struct Inner {
 /// One push on its way to the ingesters.
 struct Push {
     view: Arc<View>,
-    /// Number of bits by which the streams of the tenant are spread.
+    /// The tenant's streams are spread over at most 2^`width` leaders.
     width: u32,
     deadline: Instant,
 }
@@ -127,6 +129,7 @@ impl Inner {
         let batch = batch.with_leaders(leaders);
         let push = Push { view, width, deadline: Instant::now() + APPEND_TIMEOUT };
         let mut names = self.suspects.names();
+        // Suspected nodes are skipped from the start, unless that would leave none.
         if push.view.ring().names().iter().all(|name| names.contains(name)) {
             names.clear();
         }
@@ -169,7 +172,8 @@ impl Inner {
         })
     }
 
-    /// Sends `batch` to `leader`, and to the next in rank if that is necessary.
+    /// Sends `batch` to `leader`. If the leader is unavailable, the batch goes to the next in rank. If it is
+    /// slow and the retry budget allows it, both are tried, and the first success counts.
     async fn send_part(
         &self,
         push: &Push,

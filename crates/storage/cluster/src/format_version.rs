@@ -1,8 +1,12 @@
 //! The format version of a cluster: one number in the bucket that only rises, and says which [formats](bucket::formats) may be written
 //! and which releases may join. `docs/internals/design/compatibility.md` has the reasons.
 //!
-//! Every node keeps the highest version that it has found in the bucket, in its data directory or in the record of a member. There is no
-//! coordinator: whichever node first sees the wait end stores the next version.
+//! Every node keeps the highest version that it has found in the bucket, in its data directory or in the
+//! record of a member. The version rises once no older release has been a member for 24 hours. There is no
+//! coordinator: whichever node first sees that wait end stores the next version.
+//!
+//! Each second, `look` advances the wait (`follow_members`), reads or stores the version in the bucket when
+//! that is due (`sync`), and passes the result on (`publish`).
 
 mod decision;
 mod stored;
@@ -271,7 +275,8 @@ impl FormatVersion {
         now >= state.retry_at && (now >= state.list_at || (is_waiting && state.wait.left_ns() == 0))
     }
 
-    /// Reads the stored version. Stores the first one, a lost one, or the next one after the wait.
+    /// Reads the version from the bucket. Then stores the first version if there is none, restores one that
+    /// the bucket has lost, or stores the newest one if the wait has ended.
     async fn sync(&self) -> Result<()> {
         // The known version is read before the listing, so that a version which a member stores during the listing is not
         // mistaken for a lost one.
@@ -400,7 +405,8 @@ impl FormatVersion {
 /// Checks that the starting node `name`, which reads the versions up to `reads`, may join the cluster of `view`.
 ///
 /// # Errors
-/// [`ErrorKind::Conflict`], with which every release ends its start unless another member admits it.
+/// [`ErrorKind::Conflict`]. On this error, a node of any release aborts its start unless another member
+/// admits it.
 pub(crate) fn admit(view: &View, name: &str, reads: u32) -> Result<()> {
     let Some((version, release)) = view.format_version().filter(|(version, _)| *version > reads) else {
         return Ok(());

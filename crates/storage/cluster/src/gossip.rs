@@ -1,6 +1,12 @@
 //! Carries the messages of [`membership`](crate::membership) to other nodes, and discovers the first peers.
 //!
-//! Each message says which cluster its sender belongs to. Nodes of another cluster are rejected with the reason.
+//! Each message says which cluster its sender belongs to. Nodes of another cluster are rejected with the
+//! reason.
+//!
+//! Once a second, `begin_round` starts an `exchange` with a few members. The caller sends a digest of its
+//! records. The peer replies with the records that the caller lacks, and the names of those that it wants
+//! itself. The caller sends these in a second message. Meanwhile, `search` keeps calling the join addresses
+//! to find further nodes.
 
 mod bucket_probes;
 mod change_counters;
@@ -205,7 +211,7 @@ impl Gossip {
         })
     }
 
-    /// Counts the heartbeat, and starts exchanges with a few members.
+    /// Advances this node's heartbeat, and starts exchanges with a few members.
     fn begin_round(self: &Arc<Self>, exchanges: &mut base::task::Group) {
         self.members.clock_readings().retain_members(&self.members.view());
         self.note_strangers();

@@ -87,8 +87,9 @@ impl std::fmt::Display for Problem {
 }
 
 impl Health {
-    /// Derives the health from `survey`. Each row should be in `copies` logs. `has_written` gets a disk that is gone and the id
-    /// of a disk with copies of its rows, and returns whether these copies are in blocks by now.
+    /// Derives the health from `survey`. Each row should be in `copies` write-ahead logs. `has_written` takes
+    /// a disk that is gone and the id of a disk that held copies of its rows, and returns whether those
+    /// copies have been flushed to blocks.
     pub fn of(survey: &Survey, copies: usize, has_written: impl Fn(&Disk, &str) -> bool) -> Self {
         let mut problems = Vec::new();
         for disk in survey.absent_disks(copies) {
@@ -148,7 +149,7 @@ impl Health {
     }
 }
 
-/// The problems that follow from the members that the installation expects.
+/// Reports the expected members that are missing, and whether too few ingesters are left for a write quorum.
 fn missing_members(view: &View, copies: usize) -> impl Iterator<Item = Problem> {
     let running =
         view.ingesters().filter(|status| status.is_healthy && status.member.state != State::Leaving);

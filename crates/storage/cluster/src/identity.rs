@@ -1,8 +1,8 @@
 //! Identity of a cluster: its bucket, and a name where the operator gave one.
 //!
-//! All nodes of a cluster store blocks in one bucket. The object `cluster/id` in it has a random id, which nodes compare
-//! with each message. So two clusters stay apart when addresses are used again, and nodes with separate buckets, whose
-//! blocks would be missing in each other's answers, learn what is wrong.
+//! All nodes of a cluster store blocks in one bucket. The object `cluster/id` in it has a random id, which
+//! nodes compare in each message. This keeps two clusters apart when addresses are reused. It also gives a
+//! clear error to nodes with separate buckets, whose blocks would be missing from each other's query results.
 //!
 //! A copy of a bucket has the same id. So a starting node also leaves a mark there, which the others look for. Each node also notes
 //! the id on its disk, so that it can join without the bucket, and put back an id that the bucket has lost. The formats are
@@ -91,7 +91,8 @@ impl Identity {
         Self { label: label.to_owned(), place: Place::of(bucket), ..Self::default() }
     }
 
-    /// Takes the id that the data directory `directory` has noted for this bucket, and rejects buckets with another one.
+    /// Adopts the id that the data directory `directory` has recorded for this bucket. Later checks reject a
+    /// bucket with another id.
     pub fn with_home(self, directory: &Path) -> Self {
         let home = Home::open(directory);
         Self { id: home.id_at(&self.place).map(str::to_owned), home: Some(home), ..self }
@@ -211,6 +212,7 @@ impl Identity {
         Ok(Self { id: Some(object.id), is_stored: true, ..self })
     }
 
+    /// Adopts the id in `object`. Fails if its label or id conflicts with what this node already knows.
     fn with(mut self, object: IdObject) -> Result<Self> {
         let place = &self.place;
         if differ(&self.label, &object.label) {
@@ -282,7 +284,8 @@ impl Identity {
         })
     }
 
-    /// Checks that this node knows an id if the node `other_name` does.
+    /// Fails if the node `other_name` knows a cluster id and this node does not, which shows that they use
+    /// different buckets.
     ///
     /// # Errors
     /// [`ErrorKind::Conflict`] with instructions for the operator.

@@ -1,8 +1,9 @@
 //! The record of an installation: what its servers must agree on, and must not infer from what they see at the moment.
 //!
-//! Each change is a new object with the next number, so of two concurrent writers one fails and applies its change again. Every process
-//! keeps the newest revision in its local copy of the bucket, from which it starts during an outage and puts back a record that the bucket
-//! has lost. `docs/internals/format/cluster.md` has the format.
+//! Each change is a new object with the next number, so of two concurrent writers one fails and applies its
+//! change again. Every process keeps the newest revision in its local copy of the bucket. It uses that copy
+//! to start during an outage, and to restore the record if the bucket loses it.
+//! `docs/internals/format/cluster.md` has the format.
 
 mod description;
 mod disk_note;
@@ -102,6 +103,8 @@ impl InstallationRecord {
             for _ in 0..ATTEMPTS_MAX {
                 let known = self.current();
                 let stored = revisions::read(&self.bucket).await?;
+                // The bucket has lost the record if it has no revision, or only an older one of the same
+                // installation than this process knows. The known revision is then written again.
                 let is_lost = match &stored.newest {
                     Some(newest) => {
                         newest.number < known.number && newest.description.id == known.description.id

@@ -39,8 +39,8 @@ const REPORT_PROTOCOL: u32 = 3;
 pub struct Member {
     /// Name: `common.ring.instance_id`, else the host name. It decides which tokens an ingester gets.
     pub name: Arc<str>,
-    /// Start time of the process in Unix nanoseconds, at least one more than at the start before. Of two processes with one
-    /// name the one with the higher incarnation is the member.
+    /// Start time of the process in Unix nanoseconds, and at least one more than at the previous start. If
+    /// two processes have the same name, the one with the higher incarnation is the member.
     pub incarnation: u64,
     /// Grows with each change of the record within an incarnation.
     pub version: u64,

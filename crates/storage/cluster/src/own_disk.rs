@@ -186,10 +186,14 @@ impl OwnDisk {
         }
     }
 
+    /// Handles lost files. If this node's own logs are affected, they are rotated, and `lacks_rows` stays set
+    /// until the earlier rows have been flushed from memory. If copies for other nodes are affected, the disk
+    /// gets a new id.
     async fn repair(&self, volume: &dyn Volume, losses: Losses) -> Result<()> {
         if losses.history {
             self.state.lock().stored = None;
         }
+        // An earlier repair has set `lacks_rows`, but failed before it rotated the logs.
         let is_unfinished = {
             let state = self.state.lock();
             state.file.lacks_rows && state.lost_to.is_empty()

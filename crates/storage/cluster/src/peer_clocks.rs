@@ -77,6 +77,7 @@ impl ClockReadings {
         let compare = |(name, sample): (&Arc<str>, &TimedReading)| {
             let status = view.member(name).filter(|status| status.is_healthy && !view.is_own(name))?;
             let RoundTrip { sent_ns, answered_ns } = sample.round_trip;
+            // The time that this node's current wall clock gives for the middle of the round trip.
             let own_then_ns = wall_ns.saturating_sub(monotonic_ns - sent_ns.midpoint(answered_ns));
             (status.member.incarnation == sample.incarnation).then(|| PeerClock {
                 name: name.clone(),

@@ -9,7 +9,8 @@ use crate::template_index::TemplateIndexBuilder;
 use base::{Error, Result};
 use model::varint;
 
-/// A template index is omitted if it would grow the block by more than one byte per this many bytes of page bodies.
+/// A template index is omitted if it would grow the block by more than 1/`BODY_BYTES_PER_INDEX_BYTE` of the
+/// size of the page bodies.
 const BODY_BYTES_PER_INDEX_BYTE: u64 = 16;
 /// The lowest level of zstd whose window reaches across most of an index.
 const ZSTD_LEVEL: i32 = 3;
@@ -37,6 +38,7 @@ pub fn add_block_sections(
         Ok::<_, Error>(writer)
     };
     let mut all = SectionWriter::default();
+    // If several pages have counts, move them into one section of the block.
     if pages.iter().filter(|page| page.counts_range().is_some()).count() > 1 {
         let mut raw = Vec::new();
         take_sections(pages, search, |_, tag| tag == Tag::COUNTS)?

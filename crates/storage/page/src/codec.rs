@@ -197,7 +197,8 @@ fn new_context(level: i32, match_bytes: Option<u32>) -> Result<CCtx<'static>> {
     Ok(context)
 }
 
-/// The `ends` that divide `raw` into parts of at least `bytes_min`.
+/// Returns a subset of `ends` that divides `raw` into parts of at least `bytes_min` bytes. A shorter part is
+/// joined with its neighbour.
 fn long_parts(raw: &[u8], ends: impl Iterator<Item = usize>, bytes_min: usize) -> Vec<usize> {
     let mut start = 0;
     let is_long = |end: &usize| {

@@ -76,7 +76,8 @@ pub struct PreparedRegex {
     pub literals: Option<Literals>,
     /// Lower-case texts such that every match contains at least one of them, ignoring case. `None` if no such texts are known.
     pub lowercase_texts: Option<Vec<Vec<u8>>>,
-    /// Whether a text matches as soon as a part of it does: the expression has no anchors and no word boundaries.
+    /// Whether a match in a part of a text is also a match in the whole text, because the expression has no
+    /// anchors and no word boundaries.
     pub is_unanchored: bool,
     /// Letters with which each match begins, so that the text in front of them does not matter.
     pub first_word: Option<Vec<u8>>,
@@ -233,6 +234,8 @@ impl Condition {
 impl FilterProbe {
     /// Whether a page with these filters may have a matching row.
     pub fn may_match(&self, filters: &Filters<'_>) -> bool {
+        // The page cannot be ruled out if its filters do not cover what is searched: its body keys, or its
+        // attribute values.
         self.has_body_keys && filters.lacks_body_keys
             || self.searches_values && filters.has_attributes
             || self.alternatives.iter().any(|keys| filters.may_contain(keys))

@@ -92,6 +92,8 @@ impl<'a> Filter<'a> {
         }
         let hash = murmur_mix(key.wrapping_add(self.seed));
         let mask = self.segment_len.wrapping_sub(1);
+        // The hash selects one slot in each of three consecutive segments. The key may be present if the XOR
+        // of these slots equals its fingerprint.
         let first = ((u128::from(hash) * u128::from(self.segments_len)) >> 64) as u32;
         let second = (first + self.segment_len) ^ ((hash >> 18) as u32 & mask);
         let third = (first + 2 * self.segment_len) ^ (hash as u32 & mask);

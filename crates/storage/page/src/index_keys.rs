@@ -97,6 +97,8 @@ impl Kind {
         }
     }
 
+    /// Derives the key of this kind from `hash`. The top two bits are the class modulo 4, and the other 62
+    /// are a hash that is seeded with the kind.
     #[inline]
     fn key(self, hash: u64) -> u64 {
         (self.class() as u64 % 4) << 62 | xxh3_64_with_seed(&hash.to_le_bytes(), self as u64) >> 2
@@ -177,7 +179,11 @@ pub fn required_keys(
     of_labels.chain(of_rows).filter(is_useful).collect()
 }
 
-/// Condition on the keys of a block with a line that has `field`. `None` unless the value is an id or has a number.
+/// Returns the condition on the keys of a block in which a line has `field`, or `None` unless the value is an
+/// id or has a number.
+///
+/// A block may match if it has the keys of the value's text, or the same pair as a label or as metadata. It
+/// may also match if a line has escapes, because the parsed value may then differ from the text.
 pub fn field_keys(field: &FieldValue) -> Option<KeyCondition> {
     let value = field.value.as_bytes();
     let text = [b"\"", &*value.to_ascii_lowercase(), b"\""].concat();
@@ -198,6 +204,8 @@ pub fn running_keys(ts_ns: i64) -> KeyCondition {
         .into()
 }
 
+/// Returns the key of the period of 2^`bits` ns that contains `ts_ns`. The period's number and `bits` are
+/// hashed together.
 fn period_key(ts_ns: i64, bits: u32) -> u64 {
     Kind::Period.key((ts_ns.cast_unsigned() >> bits << 8) | u64::from(bits))
 }

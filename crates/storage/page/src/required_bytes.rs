@@ -56,7 +56,8 @@ impl<'r> RequiredBytes<'r> {
         self.in_metadata
     }
 
-    /// Whether `haystack` contains the bytes. It has the bodies or the metadata of many rows, without separators.
+    /// Whether `haystack` contains the required bytes. The haystack is the concatenated bodies or metadata of
+    /// many rows.
     pub fn is_in(&self, haystack: &[u8]) -> bool {
         match &self.searcher {
             Searcher::One(finder) => finder.find(haystack).is_some(),

@@ -46,7 +46,9 @@ pub fn seal_as(signal: Signal, slices: &[RunSlice<'_>], encoding: BodyEncoding) 
     seal_with(signal, slices, SealOptions { encoding, ..SealOptions::default() })
 }
 
-/// Like [`seal`], with `options`. If a page with columns differs from its rows, it is sealed again as text.
+/// Like [`seal`], with `options`. If verification finds that a page differs from its rows, the rows are
+/// sealed again with a simpler encoding: a dense page without the dense encoding, and any other page with
+/// columns as text.
 ///
 /// # Errors
 /// See [`seal`].

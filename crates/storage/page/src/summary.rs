@@ -64,6 +64,8 @@ impl PageSummary {
         self.column_names.contains(&hash) || self.other_names.as_ref().is_none_or(|all| all.contains(&hash))
     }
 
+    /// Whether the page may contain one of the `wanted` keys. A few wanted keys are looked up in the page's
+    /// keys. If there are many, the page's keys are looked up among them instead.
     fn may_have_key(&self, wanted: &WantedKeys) -> bool {
         let has = |number: &u32| self.keys.binary_search_by_key(number, |hash| as_number(*hash)).is_ok();
         if wanted.hashes.len() * KEYS_PER_SEARCH < self.keys.len() {

@@ -43,7 +43,8 @@ pub struct Probe {
 }
 
 impl Probe {
-    /// The probes of `needle`; none if a variable can hold all of it.
+    /// Returns one probe for each literal of the masked core of `needle`. Returns no probe if the whole
+    /// needle could lie inside a variable.
     fn all_of(needle: &[u8], verdict_max: Verdict) -> Vec<Self> {
         let is_fixed = |byte: &u8| !is_variable_byte(*byte);
         let Some((start, last)) = needle.iter().position(is_fixed).zip(needle.iter().rposition(is_fixed))
@@ -134,7 +135,8 @@ impl TemplateQuery {
         Self { conditions: texts.collect() }
     }
 
-    /// Whether templates can decide one of the conditions.
+    /// Whether the template index can help, because at least one condition has requirements for all its
+    /// patterns.
     pub fn is_useful(&self) -> bool {
         self.conditions
             .iter()

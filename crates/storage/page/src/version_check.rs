@@ -1,4 +1,9 @@
 //! Checks, while a block is written, that the block contains no two versions of the same span.
+//!
+//! Versions have the same stream, trace id and span id, and start at most `VERSION_DISTANCE_NS` apart. To
+//! bound the memory, the check keeps the hashes of two generations of spans, and forgets the older generation
+//! when the newer one is full. If a forgotten span is recent enough to be a version of a new span, the check
+//! is inconclusive and `add` returns false.
 
 use crate::rows::RunSlice;
 use hashbrown::HashTable;

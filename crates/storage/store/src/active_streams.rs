@@ -11,14 +11,20 @@ use model::{Batch, BoxFuture, Deletions, PartialResponse, StreamQuery, TimeRange
 use std::sync::Arc;
 use std::time::Duration;
 
-/// Time without a batch of a tenant in which another node of a cluster may have admitted its streams.
+/// If this node has received no batch of a tenant for this long, another node of the cluster may have
+/// admitted streams in the meantime, so the search is repeated.
 const QUIET_NS: i64 = 5 * base::unit::SECOND_NS;
 
-/// Time for which new streams wait for a search. It covers the two seconds that a hanging node costs a query.
+/// Maximum time that new streams wait for a search. It is longer than the two seconds that an unresponsive
+/// node adds to a query.
 const WAIT_MAX: Duration = Duration::from_millis(2500);
 
 impl Engine {
-    /// Makes the active streams of `tenant` complete, if a limit has to decide on a new stream of `batch`.
+    /// Loads the active streams of `tenant` from the stored data, if `batch` has a new stream that counts
+    /// towards a limit.
+    ///
+    /// Concurrent pushes share one search and wait for it for at most `WAIT_MAX`. After that wait, no further
+    /// search starts unless the store is replicated and the tenant has been quiet for `QUIET_NS`.
     pub async fn find_active_streams(
         self: &Arc<Self>,
         tenant: &Arc<TenantState>,

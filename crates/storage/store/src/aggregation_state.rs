@@ -20,7 +20,7 @@ pub struct AggregationState {
     /// Nothing is aggregated before this is set.
     pub policy_labels: OnceLock<PolicyLabels>,
     pub metric_types: OnceLock<ReadMetricTypes>,
-    /// Hash of the conditions under which each day was looked at.
+    /// For each tenant and day, a hash of the conditions under which the day was last processed.
     pub finished: tokio::sync::Mutex<HashMap<Tenant, BTreeMap<Day, u64>>>,
 }
 

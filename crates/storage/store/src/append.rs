@@ -109,6 +109,9 @@ impl Engine {
         }
     }
 
+    /// Stores an admitted batch: waits for pace, disk space and memory, then writes it to the WAL and the
+    /// head. In a cluster it also waits until other nodes have copies. If too few are available and the
+    /// cluster accepts blocks instead, it flushes the rows to the bucket.
     pub(crate) async fn store_batch(self: &Arc<Self>, tenant: &Arc<TenantState>, batch: Batch) -> Result<()> {
         let batch_bytes = batch.bytes().len() as u64;
         self.keep_pace(tenant, batch_bytes).await;
@@ -228,6 +231,8 @@ impl Engine {
             require_version_of(&encoded, &self.wal);
             return self.wal.append_noting(encoded, written).await;
         }
+        // A record of samples may refer to series that earlier records of its segment define. If such a
+        // record lands in another segment, it is encoded and written again.
         loop {
             let record = tenant.logged_series.lock().encode(batch);
             let position = self.wal.append(record.payload.clone()).await?;

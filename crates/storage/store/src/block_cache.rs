@@ -1,5 +1,5 @@
-//! Cache of open blocks, their filters and their pages, shared by all stores of a process. Entries have the
-//! names of blocks, which contain tenant and signal.
+//! Cache of open blocks, their filters and their pages, shared by all stores of a process. Entries are keyed
+//! by block name, which contains the tenant and the signal.
 
 use crate::block::{Block, BlockMeta, PagePlan, PageVerdict, SearchRegions};
 use crate::metrics::PageCacheMetrics;
@@ -32,8 +32,8 @@ const EXPECTED_PAGES: usize = 1000;
 /// Filters are read in part if a query needs less than this fraction (1/8) of them, otherwise in full.
 const PARTIAL_READ_FACTOR: u64 = 8;
 
-/// Key indexes get this fraction (1/8) of the memory for filters, because they save more than that in filters that need not be
-/// read.
+/// Key indexes get this fraction (1/8) of the memory for filters. That pays off, because they let queries
+/// skip more than this amount of filters.
 const KEY_SHARE: u64 = 8;
 
 /// The positions of hidden rows get this fraction (1/16) of the memory for filters.
@@ -42,7 +42,7 @@ const VERDICT_SHARE: u64 = 16;
 /// Template indexes get this fraction (1/4) of the memory for tables.
 const TEMPLATE_SHARE: u64 = 4;
 
-/// All scans together fetch at most this fraction (1/8) of the memory for queries ahead.
+/// All scans together may use at most this fraction (1/8) of the query memory for read-ahead.
 const READ_AHEAD_SHARE: u64 = 8;
 
 /// Cache of blocks, filters and pages. Concurrent queries for one block fetch it once. Clones share the
@@ -101,7 +101,8 @@ impl WeighedPage {
         self.weight == 0
     }
 
-    /// Whether the cache has nothing of the page, except perhaps the note of a read.
+    /// Whether the cache holds no data of the page. It may still hold the empty entry that
+    /// `BlockCache::note_read` inserts.
     pub fn is_empty(&self) -> bool {
         self.weight <= size_of::<CachedPage>() as u64
     }
@@ -236,7 +237,8 @@ impl BlockCache {
         &self.read_ahead_memory
     }
 
-    /// Ranges of `page` that `request` lacks in memory, unless the local disk has all of them. Does not count as a read of the page.
+    /// Returns the ranges of `page` that `request` needs and that are not in memory. Returns no ranges if the
+    /// local disk has all of them. Does not count as a read of the page.
     pub fn remote_ranges(&self, block: &Block, page: &PagePlan, request: &ScanRequest) -> Vec<Range<u64>> {
         let is_on_disk = |ranges: &[Range<u64>]| self.bucket.is_on_disk(block.name(), ranges);
         if is_on_disk(&page.parts) {
@@ -253,7 +255,8 @@ impl BlockCache {
             .unwrap_or_default()
     }
 
-    /// Puts a page back that [`BlockCache::cached_page`] returned, if it has grown.
+    /// Reinserts a page that [`BlockCache::cached_page`] returned, if its size has changed, so that the cache
+    /// knows its new weight.
     pub fn insert_page(&self, block: &Block, position: u32, mut cached: WeighedPage) {
         let weight = cached.page.held_bytes();
         if weight != cached.weight {

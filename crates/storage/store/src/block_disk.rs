@@ -1,4 +1,4 @@
-//! The space on the disk of the blocks, as far as a process knows it.
+//! Tracks the free space on the disk that holds the blocks, if the bucket is a directory.
 
 use base::disk::DiskSpace;
 use base::unit::MS_NS;
@@ -8,8 +8,8 @@ use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
 
-/// Time for which pushes reuse a measurement, and the free bytes that it must have shown to be reused. No writer can fill that
-/// much space in that time.
+/// Pushes reuse a measurement for this long if it showed at least `REUSED_FREE_BYTES_MIN` free bytes. No
+/// writer can fill that much space in that time.
 const REUSED_FOR_NS: i64 = 100 * MS_NS;
 const REUSED_FREE_BYTES_MIN: u64 = 2 << 30;
 
@@ -31,9 +31,10 @@ pub struct BlockDisk {
     reused_until_ns: AtomicI64,
     /// Monotonic time of the last push that was rejected for the reserve, and the bytes that it needed.
     pub last_rejection: Mutex<Option<(i64, u64)>>,
-    /// Monotonic time at which little more than the reserve was last free.
+    /// Monotonic time at which the disk was last full or had little more than the reserve free.
     pub last_shortage_ns: Mutex<Option<i64>>,
-    /// Size of each write-ahead log before compression, as last estimated, with the batches since. It is huge before the first estimate.
+    /// Uncompressed size of each write-ahead log: the last estimate plus the batches appended since. The
+    /// value is huge before the first estimate.
     pub wal_bytes: PerSignal<AtomicU64>,
 }
 
@@ -81,7 +82,8 @@ impl BlockDisk {
         self.measure()
     }
 
-    /// Counts a new object until the next measurement.
+    /// Subtracts a new object of `bytes` from the free space, until the next measurement replaces the
+    /// estimate.
     pub fn note_put(&self, bytes: u64) {
         if let Some(space) = &mut *self.space.lock() {
             space.free_bytes = space.free_bytes.saturating_sub(bytes);

@@ -1,4 +1,5 @@
-//! Copies blocks from one bucket to another. Blocks that the target has are left out, so an interrupted copy goes on where it ended.
+//! Copies blocks from one bucket to another. Blocks that the target already has are skipped, so an
+//! interrupted copy resumes where it stopped.
 //!
 //! | copy | source | target |
 //! |---|---|---|
@@ -39,8 +40,9 @@ use std::sync::Arc;
 
 /// Number of blocks that are copied in parallel. Each is held in memory.
 const PARALLEL_BLOCKS: usize = 4;
-/// Number of blocks that are committed together, and their size. An interrupted copy repeats as much.
+/// Maximum number of blocks that are committed together. An interrupted copy repeats at most one such group.
 const COMMIT_BLOCKS: usize = 64;
+/// Maximum size of the blocks that are committed together, unless a single block is larger.
 const COMMIT_BYTES: u64 = 256 << 20;
 /// Maximum number of names of lost blocks in an error.
 const NAMES_MAX: usize = 20;
@@ -77,7 +79,8 @@ pub struct BlockCopy {
     lost_in_target: HashSet<String>,
     /// Names of blocks whose objects were gone, truncated or damaged when it was their turn.
     gone: HashSet<String>,
-    /// Whether some of them are gone since the source was listed.
+    /// Whether a block was found to be gone after the source was last listed, so that it must be listed
+    /// again.
     is_outdated: bool,
     total_bytes: u64,
     stats: CopyStats,
@@ -242,7 +245,8 @@ impl BlockCopy {
             self.stats = stats;
             self.is_outdated |= !gone.is_empty();
             self.gone.extend(gone);
-            // Blocks that were compacted meanwhile are in others that were not listed.
+            // A block that is gone may have been compacted into a block that the earlier listing did not
+            // have.
             if self.missing.is_empty() && self.is_outdated {
                 self.source.refresh().await?;
                 self.is_outdated = false;

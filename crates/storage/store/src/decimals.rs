@@ -17,13 +17,14 @@ pub fn to_integer(value: f64, scale: f64) -> Option<i64> {
         return (is_exact && (-INTEGER_END..INTEGER_END).contains(&integer)).then_some(integer);
     }
     let scaled = value * scale;
-    // Saturates, and gives 0 for NaN. Neither gives the value back.
+    // The cast saturates, and turns NaN into 0. The check below rejects both cases.
     let integer = (scaled + 0.5f64.copysign(scaled)) as i64;
     let is_exact = (integer as f64 / scale).to_bits() == value.to_bits();
     (is_exact && (-INTEGER_END..INTEGER_END).contains(&integer)).then_some(integer)
 }
 
-/// Does the same as [`varint::put`] for a `number` below 2^56. Lengths of values vary at random, so this has no branches for them.
+/// Does the same as [`varint::put`] for a `number` below 2^56. It does not branch on the encoded length,
+/// which varies unpredictably.
 #[inline]
 pub fn put_number(out: &mut Vec<u8>, number: u64) {
     debug_assert!(number < 1 << 56);

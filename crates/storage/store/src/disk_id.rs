@@ -1,5 +1,5 @@
-//! Id of the disk with the write-ahead logs, and the history that is kept beside it. Other nodes know by the id which copies they can
-//! count on.
+//! Stores the id of the disk that holds the write-ahead logs, and the history file beside it. Other nodes use
+//! the id to tell which copies of records they can rely on.
 
 use crate::writer_name;
 use base::file::replace_file;
@@ -13,7 +13,7 @@ use std::sync::Arc;
 const FOLDER: &str = "disk";
 /// File in it that records how far the logs have reached.
 const HISTORY_FILE: &str = "history";
-/// Maximum number of bytes that are read of it.
+/// Maximum number of bytes that are read from the history file.
 const HISTORY_BYTES_MAX: u64 = 64 << 10;
 
 /// The id of the disk that has the logs in `wal_directory`. An empty disk gets a new one.

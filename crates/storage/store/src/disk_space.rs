@@ -20,7 +20,8 @@ use base::{ErrorReason, Result};
 use model::{BoxFuture, PerSignal, PinnedRows};
 use std::sync::Arc;
 
-/// Age of the newest rows that can be removed. Another program may have filled the disk, and nothing that is deleted here would help.
+/// Blocks with rows younger than this are never removed to make room. Another program may have filled the
+/// disk, and then deleting data would not help.
 const KEPT_NS: i64 = DAY_NS;
 
 /// Shrinks the cache and applies retention at once if the disk is nearly full, and removes blocks if
@@ -98,7 +99,8 @@ pub fn free<'a>(engines: &'a [&'a Arc<Engine>], missing_bytes: u64) -> BoxFuture
                 freed_bytes += meta.size_bytes;
                 chosen.push(meta);
             } else {
-                // A rewrite takes long enough for somebody to pin the chosen blocks.
+                // Remove the chosen blocks first, because the rewrite takes long enough for somebody to pin
+                // them in the meantime.
                 result = result.and(remove_oldest(engines, &std::mem::take(&mut chosen)).await);
                 freed_bytes += free_unpinned(engine, &meta, pinned).await;
                 pins.invalidate();

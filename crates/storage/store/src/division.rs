@@ -1,13 +1,15 @@
 //! Division of maintenance among the compactors of a cluster (`docs/internals/design/storage.md#maintenance-in-a-cluster`).
 //!
-//! Ownership only saves work. Each job commits only if the catalogue still lists its inputs, so two owners do no harm.
+//! Ownership only avoids duplicate work. Each job commits only if the catalogue still lists its inputs, so it
+//! does no harm if two compactors both believe that they own a day.
 
 use base::unit::DAY_NS;
 use bucket::{Bucket, StoredFormat};
 use model::{Signal, Tenant};
 use std::sync::Arc;
 
-/// Place of this process among the fit compactors, in the order in which some work passes from one to the next.
+/// Position of this process among the eligible compactors, in their order of succession for one piece of
+/// work.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Rank {
     /// Number of compactors before this one.
@@ -20,13 +22,14 @@ impl Rank {
     /// The rank of the only compactor.
     pub const ALONE: Self = Self { index: 0, count: 1 };
 
-    /// Whether this compactor owns the day of `time_ns`. Days go round in turn, because a hash would divide a month unevenly.
+    /// Whether this compactor owns the day of `time_ns`. Days are assigned round-robin, because a hash would
+    /// divide a month unevenly.
     pub fn owns_day_of(self, time_ns: i64) -> bool {
         time_ns.div_euclid(DAY_NS).rem_euclid(self.count as i64) == self.index as i64
     }
 }
 
-/// Returns the rank of this process for the work with a name; `None` if it is no fit compactor.
+/// Returns the rank of this process for the named work, or `None` if it is not an eligible compactor.
 pub type RankFor = Arc<dyn Fn(&str) -> Option<Rank> + Send + Sync>;
 
 /// Tells which maintenance belongs to this process at the moment.

@@ -64,12 +64,14 @@ impl DownsamplingRules {
         Ok(Self(parsed))
     }
 
-    /// Rules for which all samples of the block are old enough at `now_ns`, unless they were applied already.
+    /// Returns the rules for which all samples of the block are old enough at `now_ns`, and the
+    /// `Downsampling` to record after applying them. Returns `None` if no rule is due, or if the same rules
+    /// were already applied with the same pins.
     fn due(&self, meta: &BlockMeta, pinned: &PinnedRows, now_ns: i64) -> Option<(Vec<Rule>, Downsampling)> {
         let is_old = |rule: &&Rule| now_ns.saturating_sub(meta.max_ns) >= rule.after_ns;
         let due: Vec<Rule> = self.0.iter().filter(is_old).cloned().collect();
         let text: String = due.iter().map(|rule| rule.text.as_str()).collect();
-        // The block is due again when one of its pins has gone.
+        // The pins are part of the hash, so the block becomes due again when they change.
         let pins = pinned.overlapping(meta.min_ns, meta.max_ns).fingerprint();
         let rules = xxhash_rust::xxh3::xxh3_64(text.as_bytes()) ^ pins;
         let known = meta.downsampled.filter(|known| known.rules != rules);
@@ -163,7 +165,8 @@ impl Engine {
     ) -> usize {
         let Some(mut pinned) = self.pinned_rows(tenant, now_ns).await else { return 0 };
         let (mut declared, mut rewritten) = (None, 0);
-        // A compaction can give several blocks, so only this bound makes sure that the round ends.
+        // A compaction can produce several blocks, which join the queue, so this bound is needed to make sure
+        // that the round ends.
         let mut merges_left = self.catalogue.state().block_count();
         while let Some(meta) = round.next() {
             let Some((due, downsampled)) = rules.due(&meta, &pinned, now_ns) else { continue };
@@ -226,7 +229,7 @@ impl Engine {
         Ok((declared, self.pool.run(names).await?))
     }
 
-    /// Logs that a block stays as it is. Returns the error instead if it may pass.
+    /// Logs that a block could not be downsampled. Returns the error instead if it may be temporary.
     fn report_failed_rewrite(&self, meta: &BlockMeta, error: base::Error) -> Result<()> {
         if matches!(error.kind(), ErrorKind::Cancelled | ErrorKind::Unavailable) {
             return Err(error);
@@ -236,8 +239,9 @@ impl Engine {
         Ok(())
     }
 
-    /// Rewrites one block without the rows of `dropped`, and notes that as `downsampled`. Returns false if nothing had to be removed,
-    /// or if it has failed permanently.
+    /// Rewrites one block without the rows of `dropped`, and records `downsampled` in the catalogue. Returns
+    /// false if the block was not rewritten, for example because nothing had to be removed or because of an
+    /// error that is not temporary.
     ///
     /// # Errors
     /// [`ErrorKind::Unavailable`].

@@ -1,9 +1,10 @@
-//! Notices that the bucket lacks blocks which this disk has known in an earlier one, as after a change of the endpoint, or after a restore
-//! of a backup that later flushes have overtaken.
+//! Detects that the current bucket lacks blocks that this server had in an earlier bucket. That happens after
+//! a change of the endpoint, or after the restore of a backup that is older than the last flush.
 //!
-//! The local copy of the earlier bucket has the last state of its catalogue. The blocks that have not come along are added to the new
-//! catalogue, which makes them [lost blocks](crate::lost_blocks): all nodes report them until a restore or a copy brings their objects, or
-//! until an operator gives them up.
+//! The local copy of the earlier bucket has the last state of its catalogue. `mark_earlier_buckets` marks
+//! such copies at startup, and `compare_earlier_buckets` later adds their missing blocks to the new
+//! catalogue. This makes them [lost blocks](crate::lost_blocks): all nodes report them until a restore or a
+//! copy brings their objects, or until an operator accepts the loss.
 
 use crate::block::BlockMeta;
 use crate::catalogue::{Change, State, folder_of};
@@ -74,7 +75,8 @@ impl Engine {
                 tracing::warn!(%error, "cannot check whether the bucket has the blocks of the earlier one")
             }
         }
-        // If the server returns to that bucket, it is then new to it, and compares it with this one.
+        // Remove the copied catalogue. If the server ever returns to the earlier bucket, it treats that
+        // bucket as new and compares it with the current one.
         let path = folder.join(prefix).join(log);
         fs::remove_dir_all(&path).map_err(|error| cannot_delete(&path, error))
     }
@@ -99,7 +101,8 @@ impl Engine {
         Ok(left)
     }
 
-    /// Whether the server brings the block by itself, as it does from a local storage to an object store.
+    /// Whether the server will copy the block itself, as it does after a move from local storage to an object
+    /// store.
     fn is_being_copied(&self, meta: &BlockMeta) -> bool {
         self.bucket.local_directory().is_none() && self.config.block_directory().join(&meta.name).exists()
     }

@@ -95,8 +95,8 @@ pub struct Engine {
     pub is_emptying_log: AtomicBool,
     /// Set when a flush has ended since the WAL was truncated.
     pub can_truncate_log: AtomicBool,
-    /// Whether a message was already logged during this outage that queries may miss the blocks of an
-    /// unreachable ingester.
+    /// Whether the warning that queries may miss the blocks of an unreachable ingester has been logged during
+    /// this outage.
     pub has_logged_unreported_blocks: AtomicBool,
     /// Held while the WAL is truncated. Once the store is closed and this lock is free, no more WAL segments
     /// are removed.
@@ -323,8 +323,9 @@ impl Engine {
                 let heads = self.all_tenants().into_iter().map(|tenant| tenant.heads());
                 heads.flat_map(|heads| heads.iter().filter_map(|head| head.log_extent().after).min()).min()
             };
-            // The end of the WAL is read after the heads. An append that starts later writes after this end,
-            // and an append that started earlier has recorded its position in a head.
+            // `keep_from` uses the heads as they are after the end of the WAL was read. An append that starts
+            // later writes after this end, and an append that started earlier has recorded its position in a
+            // head.
             let end = match needed() {
                 None => self.rotate_log().await?,
                 Some(_) => self.last_position(),

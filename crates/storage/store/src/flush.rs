@@ -37,9 +37,10 @@ use tokio::sync::SemaphorePermit;
 /// Maximum number of entries about late rows that the catalogue has for a block.
 const LATE_ENTRIES_MAX: usize = 12;
 
-/// Permits for a large head, so that at most two of these are flushed at the same time. Each takes the memory of a block.
+/// Maximum number of permits that one flush takes. At most two large heads are therefore flushed at the same
+/// time, each of which needs the memory of a block.
 const PERMITS_MAX: usize = FLUSH_PERMITS / 2;
-/// A flush needs one permit for each this many bytes of the tenant's heads.
+/// A flush needs one permit per this many bytes in the tenant's heads.
 const PERMIT_BYTES: u64 = 256 << 10;
 /// A block with a row that is younger than this is cached when it is written. Rules read such rows, also
 /// while the bucket is unavailable.
@@ -188,6 +189,8 @@ impl Engine {
             if self.head_budget.should_flush() {
                 self.wake.notify_one();
             }
+            // A head that an interrupted flush left frozen is flushed first. The next pass then flushes the
+            // active head.
             if !is_left_over {
                 return Ok(());
             }

@@ -3,8 +3,9 @@
 //! Receiving rows takes less time than encoding them, so at full speed each head would be larger than the one before. While a large
 //! head is flushed, the active one may therefore grow only in proportion to the rows that were encoded.
 //!
-//! Waiting saves memory and guarantees nothing: [`HeadBudget`](crate::head::HeadBudget) has the limit. So a wait is short and never
-//! fails, and a flush that makes no progress, as in an outage of the bucket, holds up no further appends.
+//! Pacing only saves memory; the hard limit is enforced by [`HeadBudget`](crate::head::HeadBudget). So a wait
+//! is short and never fails, and a flush that makes no progress, as in an outage of the bucket, holds up no
+//! further appends.
 
 use crate::engine::Engine;
 use crate::head::Head;
@@ -12,13 +13,13 @@ use crate::tenant::TenantState;
 use model::Tenant;
 use std::sync::Arc;
 
-/// Fraction of `flush_bytes` by which the active head may grow before any row is encoded.
+/// The active head may grow by `flush_bytes` divided by this number before any row is encoded.
 const LEAD_SHARE: u64 = 8;
-/// Growth of the active head while the frozen one is encoded, relative to the size of the frozen one. Below 1, heads that have grown
-/// too large shrink again. With less, the peak of memory falls further, but a burst takes longer, because fewer pushes run beside the
-/// encoding.
+/// Growth of the active head while the frozen one is encoded, relative to the size of the frozen one. The
+/// ratio is below 1, so heads that have grown too large shrink again. A lower ratio would reduce peak memory
+/// further, but a burst would take longer, because fewer pushes would run during the encoding.
 const GROWTH_RATIO: f64 = 0.375;
-/// Longest wait, as a fraction of the time that an append waits for memory.
+/// An append waits for at most `append_timeout` divided by this number.
 const TIMEOUT_SHARE: u32 = 10;
 
 /// Raises the [`PaceLimit`](crate::pace_limit::PaceLimit) of a tenant while its frozen head is encoded.
@@ -40,8 +41,9 @@ impl Pacer {
 }
 
 impl Engine {
-    /// Makes the appends of `tenant` keep pace with the encoding of `head`, until that head is dropped. `None` if they need not: the
-    /// head is small, or has rows of another node, or has samples, whose series take their memory again at once after each flush.
+    /// Makes the appends of `tenant` keep pace with the encoding of `head`, until that head is dropped.
+    /// Returns `None` if pacing is not useful: the head is small, holds rows of another node, or holds
+    /// samples, whose series take up their memory again right after each flush.
     pub fn start_pacing(&self, tenant: &Tenant, head: &Arc<Head>) -> Option<Pacer> {
         if self.signal.has_floats() || head.held_bytes() < self.flush_bytes / 2 {
             return None;

@@ -8,8 +8,9 @@ use bytes::Bytes;
 use model::{BoxFuture, ScanStats, Signal, Tenant, TimeRange};
 use page::ScanRequest;
 
-/// Maximum memory of the tables and labels of all blocks together, and of one decoded page.
+/// Maximum memory of the tables and labels of all blocks together.
 const TABLE_BYTES_MAX: u64 = 1 << 30;
+/// Maximum decoded size of one page.
 const PAGE_BYTES_MAX: u64 = 256 << 20;
 
 /// Maximum number of bytes of all decoded pages together. It bounds the time of the check, and of each later query.
@@ -37,7 +38,8 @@ pub fn import_blocks<'a>(
                 return Err(Error::corrupt(format!("a block belongs to the tenant {}", block.meta().tenant)));
             }
             tables.grow(block.held_bytes())?;
-            // An index has each value once, however many streams have it.
+            // The index stores each value only once, so the labels of all streams can be much larger than the
+            // index.
             for ordinal in 0..block.meta().streams {
                 tables.grow(block.stream(ordinal)?.labels.bytes().len() as u64)?;
             }

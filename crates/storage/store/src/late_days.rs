@@ -1,4 +1,4 @@
-//! Finds the days that have got rows after some work on them was done.
+//! Finds the days that have received late rows, which arrived after some work on that day was done.
 
 use crate::block::BlockMeta;
 use crate::block_cache::RoundTrips;
@@ -19,6 +19,8 @@ impl Engine {
         let LateDaysQuery { ref tenant, range, delay_ns, received_after_ns } = *query;
         let mut days = LateDays::new();
         for meta in self.catalogue.state_of(tenant, range).await?.blocks(tenant, range) {
+            // Rows are late if their day ended at least `delay_ns` before the block's last rows were
+            // received.
             let end_ns = meta.received_max_ns.saturating_sub(delay_ns).div_euclid(DAY_NS) * DAY_NS;
             let late = TimeRange::new(range.start_ns, range.end_ns.min(end_ns));
             if meta.received_max_ns > received_after_ns && late.start_ns < late.end_ns && meta.overlaps(late)
@@ -32,7 +34,8 @@ impl Engine {
         Ok(days)
     }
 
-    /// The days in `range` that have a row in a block. One old row makes a block overlap all days since, so these have to be read.
+    /// Returns the days in `range` on which the block has a row. A single old row makes a block overlap all
+    /// later days, so the rows are read if the block spans more than two days.
     async fn days_with_rows(&self, meta: &BlockMeta, range: TimeRange) -> Result<BTreeSet<i64>> {
         let day = |ts_ns: i64| ts_ns.div_euclid(DAY_NS);
         if day(meta.max_ns) - day(meta.min_ns) <= 1 {

@@ -8,7 +8,7 @@
 //!
 //! **Flush** (`Engine::flush`). Freezes the head and encodes its rows as blocks (`HeadEncoder::step`). The
 //! blocks are put into the bucket (`Engine::put_block`) and committed to the catalogue together with a
-//! checkpoint of the WAL (`Catalogue::commit_when`). Then the head is dropped and the WAL truncated
+//! checkpoint of the WAL (`Catalogue::commit_flush`). Then the head is dropped and the WAL truncated
 //! (`Engine::truncate_log`). The loops in `background::run` start flushes by size, age and free memory.
 //!
 //! **Replay** (`Engine::replay`). At startup, inserts the records after the last checkpoint into the heads.

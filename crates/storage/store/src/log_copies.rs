@@ -44,7 +44,7 @@ pub struct CopyLog {
 
 /// Open log of copies.
 pub struct OpenCopyLog {
-    /// Name of this log. It gets a new one when copies are lost, by which their owners notice it.
+    /// Name of this log. It changes when copies are lost, which tells their owners about the loss.
     pub name: Arc<str>,
     /// Whether copies were lost since the last start.
     pub has_damage: bool,
@@ -149,7 +149,8 @@ impl OpenCopyLog {
         &self.wal
     }
 
-    /// Goes on with the files that are there, and forgets the copies that were in others.
+    /// Continues with the segment files that still exist, and forgets the copies that were in the missing
+    /// ones.
     ///
     /// # Errors
     /// [`base::ErrorKind::Unavailable`] when the disk fails.
@@ -267,7 +268,7 @@ impl OpenCopyLog {
         })
     }
 
-    /// Writes later copies to files without bytes of earlier ones.
+    /// Starts a new segment, so that later copies share no file with earlier ones.
     ///
     /// # Errors
     /// [`base::ErrorKind::Unavailable`] when the disk fails.
@@ -277,8 +278,8 @@ impl OpenCopyLog {
         Ok(())
     }
 
-    /// Leaves no byte of the copies that were added before [`OpenCopyLog::start_new_file`]. Their rows must be in blocks of
-    /// `state`.
+    /// Removes all files with copies that were added before [`OpenCopyLog::start_new_file`]. The rows of
+    /// these copies must be in blocks of `state`.
     ///
     /// # Errors
     /// [`base::ErrorKind::Unavailable`] when some are not, or when the disk fails.
@@ -295,7 +296,8 @@ impl OpenCopyLog {
         })
     }
 
-    /// Finds out which copies of `log` are needed, after other nodes have taken some of its records. Damaged ones are not.
+    /// Rereads the copies of `log` to find those that are still needed, after other nodes have taken over
+    /// some of its records. Damaged copies do not count as needed.
     ///
     /// # Errors
     /// [`base::ErrorKind::Unavailable`] when the disk cannot be read.

@@ -24,12 +24,12 @@ impl LogFiles {
         if self.has_copies { self.copies().map(OpenCopyLog::wal) } else { Some(&self.engine.wal) }
     }
 
-    /// Position behind the newest acknowledged record, as in [`Wal::reach`].
+    /// Position just after the newest acknowledged record, as in [`Wal::reach`].
     pub fn reach(&self) -> RecordPosition {
         self.wal().map(Wal::reach).map(record_position).unwrap_or_default()
     }
 
-    /// The same when the log was opened.
+    /// The value of `reach` when the log was opened.
     pub fn reach_at_open(&self) -> RecordPosition {
         self.wal().map(|wal| record_position(wal.contents_at_open().reach)).unwrap_or_default()
     }
@@ -40,12 +40,12 @@ impl LogFiles {
         lacks_segments || self.copies().is_some_and(|copies| copies.has_damage)
     }
 
-    /// Whether somebody has removed or shortened files since then. Does blocking disk I/O.
+    /// Whether files have been removed or truncated since the log was opened. Does blocking disk I/O.
     pub fn has_lost_files(&self) -> bool {
         self.wal().is_some_and(Wal::has_lost_files)
     }
 
-    /// Goes on with the files that are there.
+    /// Accepts the loss of missing files, and continues with those that still exist.
     ///
     /// # Errors
     /// [`base::ErrorKind::Unavailable`] when the disk fails.

@@ -33,7 +33,8 @@ pub struct Findings {
     pub lost: BTreeMap<String, (Arc<BlockMeta>, Fault)>,
     /// Name of the lost block that was checked last.
     cursor: String,
-    /// Number of repairs of catalogues before the last search; `None` before the first one.
+    /// Number of catalogue repairs that had happened before the last search for lost blocks; `None` before
+    /// the first search.
     pub searched_after: Option<u64>,
 }
 
@@ -41,7 +42,8 @@ pub struct Findings {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Fault {
     Missing,
-    /// The object that was written at this time has other bytes than its name says.
+    /// The object's bytes do not match the hash in its name. `written_ns` is the time at which it was
+    /// written.
     Damaged {
         written_ns: i64,
     },
@@ -58,7 +60,8 @@ impl LostBlockList {
         self.findings.lock().suspect(&Arc::new(meta.clone()));
     }
 
-    /// Suspects the blocks of `state` that are not among `objects`, or have another size there. `state` must be the older of the two.
+    /// Marks as suspects the blocks of `state` that are missing from `objects` or have another size there.
+    /// `state` must have been read before the listing.
     pub fn note_listing(&self, state: &State, objects: &[Object]) {
         let sizes: HashMap<&str, u64> = objects.iter().map(|object| (&*object.name, object.bytes)).collect();
         for meta in state.known_blocks().filter(|meta| sizes.get(&*meta.name) != Some(&meta.size_bytes)) {
@@ -74,7 +77,7 @@ impl Findings {
         }
     }
 
-    /// The next lost blocks in turn.
+    /// Returns the next lost blocks to recheck, going round-robin through all of them.
     pub fn next_lost(&mut self) -> Vec<Arc<BlockMeta>> {
         let later = self.lost.range::<String, _>((Bound::Excluded(&self.cursor), Bound::Unbounded));
         let in_turn = later.chain(&self.lost).take(RECHECKED_BLOCKS.min(self.lost.len()));

@@ -26,8 +26,8 @@ impl Engine {
         Ok(unless_missing(self.bucket.size(&meta.name).await)?.is_none())
     }
 
-    /// Asks for the object of each block. A listing is no proof of a loss, and an object that is given up by mistake would be deleted
-    /// as an orphan.
+    /// Returns the blocks in `metas` whose objects are missing, with one request per block. A listing is no
+    /// proof of a loss, and an object that is given up by mistake would be deleted as an orphan.
     async fn lost_among(&self, metas: &[Arc<BlockMeta>]) -> Result<Vec<Arc<BlockMeta>>> {
         let mut lost = Vec::new();
         for group in metas.chunks(REQUESTS_IN_FLIGHT) {

@@ -316,7 +316,7 @@ mod mimir_and_tempo {
     );
 }
 
-/// Most selectors in a metric.
+/// Maximum number of distinct values of the label `selector` in the counter of rejected streams.
 const SELECTORS_MAX: usize = 1000;
 
 /// Metrics of one store.
@@ -456,7 +456,7 @@ impl Metrics {
         self.show_as_loki(&loki::LOG_DISK_FULL, &[], &log.disk_full);
     }
 
-    /// Exposes `cell` under a name of Loki if this is the store of logs.
+    /// Exposes `series` under a name of Loki if this is the store of logs.
     fn show_as_loki(&self, metric: &'static Metric, values: &[&str], series: impl Into<Series>) {
         if self.signal.has_loki_metrics() {
             self.registry.add_alias(metric, values, series);

@@ -1,8 +1,9 @@
 //! Reads while the bucket is unavailable (`docs/internals/design/outages.md`): they use the catalogue and the blocks
 //! that this node and the others have, and report what is left out.
 //!
-//! A catalogue from another node serves reads alone. The own one stays as it is, because a commit that waits for the bucket holds its
-//! lock, and because no copy of a row may be dropped for an entry that this node would forget in a restart.
+//! A catalogue state from another node is used only for reads. This node's own catalogue is left unchanged,
+//! for two reasons: a commit that waits for the bucket holds its lock, and copies of rows must not be dropped
+//! because of an entry that this node would forget in a restart.
 
 use crate::block::BlockMeta;
 use crate::catalogue::State;
@@ -26,12 +27,13 @@ impl Engine {
         of_peer.clone().unwrap_or(own)
     }
 
-    /// Whether [`Engine::known_state`] has all entries that this node has applied, also before its start.
+    /// Whether [`Engine::known_state`] has all entries that this node has ever applied, including those from
+    /// before its last start.
     pub fn is_state_confirmed(&self) -> bool {
         self.catalogue.is_confirmed() || self.peer_catalogue.is_confirmed.load(Ordering::Acquire)
     }
 
-    /// Whether the own catalogue may lack entries because of an outage.
+    /// Whether this node's own catalogue may lack entries because of an outage.
     pub fn lacks_entries(&self) -> bool {
         !self.catalogue.is_confirmed() || self.known_state().sequence > self.catalogue.state().sequence
     }
@@ -46,8 +48,9 @@ impl Engine {
         }
     }
 
-    /// A state with the blocks of `tenant` that may have rows in `range`. Reports to `completeness` if the older ones are unknown; the state does
-    /// not cover `range` then.
+    /// Returns a state with the blocks of `tenant` that may have rows in `range`. If an outage keeps older
+    /// blocks from being listed, reports that to `completeness` and returns a state that does not cover
+    /// `range`.
     ///
     /// # Errors
     /// Errors of [`crate::catalogue::Catalogue::state_of`] other than an outage, and of [`Completeness::report_missing`].
@@ -71,7 +74,8 @@ impl Engine {
     }
 
     /// Brings the catalogue up to the `entry` that the ingesters have reported, and further if `newer` asks
-    /// for it. Reports to `completeness` if rows may be in entries that nobody has.
+    /// for it. Reports to `completeness` if rows may be in entries that cannot be read from the bucket or
+    /// from any node.
     ///
     /// # Errors
     /// Errors of [`crate::catalogue::Catalogue::refresh`] other than an outage, and of [`Completeness::report_missing`].

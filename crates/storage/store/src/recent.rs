@@ -71,7 +71,8 @@ impl Engine {
     async fn rows_for_peer(&self, query: RecentQuery) -> Result<RecentRows> {
         self.check_ready()?;
         let heads = self.recent_heads(&query.tenant, &query.source).await?;
-        // Read after the heads: if rows were dropped from them before, the answer names the catalogue entry that has them.
+        // The logs are read after the heads. If rows have already left the heads, the answer then names a
+        // catalogue entry that has them.
         let logs = self.logs();
         let received_ns = heads.iter().filter_map(|head| head.first_received_ns()).min();
         let received_ns = received_ns.unwrap_or_else(|| self.clock.now_ns());
@@ -101,7 +102,7 @@ impl Engine {
         Ok(RecentStreams { logs, streams: self.pool.run(read).await? })
     }
 
-    /// Heads with the rows that `source` means, older rows first.
+    /// Returns the heads that `source` selects, older rows first.
     async fn recent_heads(&self, tenant: &Tenant, source: &RecentSource) -> Result<Vec<Arc<Head>>> {
         let RecentSource::Copies(logs) = source else { return Ok(self.own_heads(tenant)) };
         let Some(copies) = self.copies.get() else { return Ok(Vec::new()) };
@@ -109,7 +110,7 @@ impl Engine {
         copies.heads(&self.catalogue, tenant, &logs).await
     }
 
-    /// Heads with the rows that this node has taken, older rows first.
+    /// Returns the heads with the rows that this node has ingested itself, older rows first.
     pub fn own_heads(&self, tenant: &Tenant) -> Vec<Arc<Head>> {
         let tenant = self.existing_tenant(tenant);
         tenant.map(|tenant| tenant.heads().iter().cloned().collect()).unwrap_or_default()

@@ -12,12 +12,13 @@ struct RecordRange {
     segment: u64,
     from: u64,
     to: u64,
-    /// Whether rows of it were in no block.
+    /// Whether a record of the range had rows that were not yet in a block.
     has_new: bool,
 }
 
 impl RecordRanges {
-    /// Adds the record at `position`, which is behind all others. `is_new` tells whether its rows were in no block.
+    /// Adds the record at `position`, which must come after all others. `is_new` says that its rows were not
+    /// yet in a block.
     pub fn add(&mut self, position: Position, is_new: bool) {
         let Position { segment, sequence } = position;
         match self.0.last_mut() {
@@ -29,7 +30,8 @@ impl RecordRanges {
         }
     }
 
-    /// The ranges with new records, as records of the WAL `writer` that are in blocks since `at_ns`.
+    /// Returns the ranges with new records as catalogue lines, which say that these records of the WAL
+    /// `writer` have been in blocks since `at_ns`.
     pub fn taken(&self, writer: &str, at_ns: i64) -> Vec<TakenRecords> {
         let taken = |range: &RecordRange| {
             let RecordRange { segment, from, to, .. } = *range;

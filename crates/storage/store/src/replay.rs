@@ -1,4 +1,12 @@
 //! Start of a store: reads the catalogue and replays the write-ahead log.
+//!
+//! `try_start` opens the catalogue, from the local copy if the bucket is down, replays the WAL, and enters
+//! `Phase::Ready`. It then finishes the work that needs the bucket, and in a cluster flushes the replayed
+//! rows.
+//!
+//! Checkpoints and the copies on other nodes refer to a WAL by name, and a checkpoint covers all earlier
+//! records. So whenever the WAL may have lost records, `rename_log` gives it a new name, which keeps later
+//! checkpoints from covering them. `repeat_checkpoints` carries the valid checkpoints over to that name.
 
 use crate::catalogue::{Change, Checkpoint, TakenRecords};
 use crate::engine::{Engine, Phase, ReplayedLog};
@@ -126,8 +134,8 @@ impl Engine {
         Ok(replayed)
     }
 
-    /// Gives the WAL another name than `old_name`, because records are missing in it. Under the old name, the
-    /// next flush would cover them, and other nodes would drop their copies.
+    /// Renames the WAL if it is still called `old_name`, because records may be missing from it. Under the
+    /// old name, the checkpoint of the next flush would cover them, and other nodes would drop their copies.
     fn rename_log(&self, old_name: &str) {
         if *self.catalogue.writer() == *old_name {
             let dir = self.config.wal_directory().join(self.signal.name());

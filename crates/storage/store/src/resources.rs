@@ -21,7 +21,7 @@ use tokio::sync::{Mutex, Semaphore};
 /// Number of permits for flushes. A flush takes more of them the larger its head is.
 pub const FLUSH_PERMITS: usize = 64;
 
-/// Fraction of the memory for pushes that the batches of appends may take while they keep pace with flushes.
+/// Batches that wait for a flush to catch up may take the memory for pushes divided by this number.
 const PACED_SHARE: u64 = 32;
 
 const COMPACTION_MEMORY_BYTES: u64 = 256 << 20;
@@ -170,7 +170,7 @@ impl SharedResources {
         }
     }
 
-    /// Tells that other nodes get copies of the records in the write-ahead logs.
+    /// Sets whether other nodes get copies of the records in the write-ahead logs.
     #[must_use]
     pub fn with_copies(self, is_copied: bool) -> Self {
         Self { is_copied, ..self }

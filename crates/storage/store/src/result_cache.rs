@@ -1,4 +1,4 @@
-//! Cache of counts over long times.
+//! Caches the row counts of long time ranges.
 //!
 //! An entry belongs to the blocks that it was counted from: their names are a part of its key. Names come
 //! from the content of blocks, so a flush, a compaction or a deletion leads to another key, and an entry is
@@ -63,7 +63,8 @@ impl ResultKey {
         }
     }
 
-    /// Hash by which entries are found. Whether an entry has the same key is compared as well.
+    /// The hash by which entries are found. `ResultCache::get` also compares the whole key, so collisions are
+    /// harmless.
     fn hash(&self) -> u64 {
         let matcher = |matcher: &Matcher| format!("{}{}{:?}", matcher.name, matcher.op.text(), matcher.value);
         let needle = |needle: &Needle| match needle {
@@ -118,7 +119,7 @@ pub struct ResultCache {
 }
 
 impl ResultCache {
-    /// An empty cache for entries of `capacity_bytes` together.
+    /// Creates an empty cache whose entries may take `capacity_bytes` in total.
     pub fn new(capacity_bytes: u64, registry: &Registry) -> Self {
         let entries = Cache::with_weighter(EXPECTED_ENTRIES, capacity_bytes, ByteWeighter);
         Self { entries: Arc::new(entries), metrics: ResultCacheMetrics::new(registry) }

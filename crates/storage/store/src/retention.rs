@@ -1,5 +1,5 @@
-//! Retention: removes rows that are older than the retention period of their tenant or stream, and the oldest blocks if all
-//! are larger than their limit.
+//! Retention: removes rows that are older than the retention period of their tenant or stream, and the oldest
+//! blocks if the total size of the blocks exceeds its limit.
 //!
 //! A block whose rows have all expired is removed from the catalogue at once. Its object is deleted later, because
 //! running queries may still read it. If only some streams or rows of a block have expired, the block is rewritten without
@@ -22,8 +22,9 @@ use pinned::PinReader;
 use std::sync::Arc;
 use tenant_rules::RulesByTenant;
 
-/// Time after the removal of a block within which other nodes learn of it and finish their queries. Waiting for the whole
-/// `compactor.retention_delete_delay` would keep a compactor that often restarts from deleting anything.
+/// Time within which other nodes learn of a block's removal and finish their queries. A compactor deletes an
+/// object only after it has known the tombstone for this long. If it waited for the whole
+/// `compactor.retention_delete_delay`, a compactor that often restarts would never delete anything.
 const LAST_READ_NS: i64 = 20 * MINUTE_NS;
 
 /// Delay before removed blocks are deleted if space is short. Queries that read them have usually ended by
@@ -55,6 +56,8 @@ struct ExpiredBlocks {
 /// An import leaves blocks that hold history beside current rows. It is unknown how their size is spread over
 /// their days, so they lose the older half of their time in each pass until they fit.
 fn beyond_size(mut blocks: Vec<Arc<BlockMeta>>, size_max: u64) -> ExpiredBlocks {
+    // Blocks are ranked newest first, by their last row or by the end of their first 24 hours, whichever is
+    // earlier. A block with history and current rows therefore counts as old.
     let first_day_end_ns = |meta: &BlockMeta| meta.max_ns.min(meta.min_ns.saturating_add(DAY_NS));
     blocks.sort_by_key(|meta| std::cmp::Reverse(first_day_end_ns(meta)));
     let mut size = 0;
@@ -161,8 +164,8 @@ impl Engine {
         })
     }
 
-    /// Removes own blocks that are beyond their retention period at `now_ns`. The leader then deletes the objects that were
-    /// removed long enough ago.
+    /// Removes the blocks of this process's days that are beyond their retention period or the size limit at
+    /// `now_ns`. The leader then deletes the objects that were removed long enough ago.
     ///
     /// # Errors
     /// [`base::ErrorKind::Unavailable`]. Blocks that were already removed stay removed.

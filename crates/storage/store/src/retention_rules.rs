@@ -1,4 +1,8 @@
 //! Retention rules of one tenant: how long the rows of each stream are kept.
+//!
+//! A rule selects whole streams, or only some rows of them. Removing data means rewriting a block, so expired
+//! rows wait up to `WAIT_NS` for others to be removed with them. `RetentionRules::apply` decides from the
+//! index of a block which streams to drop, and `RowRetention` is the deletion that tests each row.
 
 use crate::block::{Block, BlockMeta};
 use base::Result;
@@ -33,9 +37,9 @@ struct StreamRule {
     text: String,
 }
 
-/// Decision about the streams of a block. All streams with the same period are dropped together, when the newest
-/// row of all has expired, so that a block is rewritten once for each period. A block that covers more than [`WAIT_NS`] is rewritten
-/// once in that time.
+/// Decision about the streams of a block. All streams with the same period are dropped together, when the
+/// newest of their rows has expired, so that a block is rewritten once per period. If their rows span more
+/// than [`WAIT_NS`], the block is instead rewritten once per [`WAIT_NS`].
 #[derive(Debug, PartialEq, Eq)]
 pub enum BlockRetention {
     /// No stream is dropped before this time.
@@ -44,7 +48,7 @@ pub enum BlockRetention {
     Expired,
     /// Only the streams with these ordinals are kept.
     Partial(Vec<u32>),
-    /// Some streams have expired rows beside others.
+    /// Some streams have both expired and unexpired rows.
     Rows,
 }
 
@@ -87,7 +91,8 @@ impl RetentionRules {
     /// The period of each stream of `block`, and the times at which its first and its last row expire.
     fn stream_expiries(&self, block: &Block) -> Result<(Vec<Period>, Vec<[i64; 2]>)> {
         let mut periods = vec![self.default; block.meta().streams as usize];
-        // The first rule that matches applies, so it comes last here. One for some rows may keep them longer than the others.
+        // The rules are applied in reverse, so that the first matching rule wins. A rule for only some rows
+        // can lengthen the stream's period but not shorten it, because the other rows must stay.
         for rule in self.streams.iter().rev() {
             for ordinal in block.matching_streams(&rule.selector.streams, TimeRange::ALL)? {
                 if let Some(period) = periods.get_mut(ordinal as usize) {
@@ -116,6 +121,8 @@ impl RetentionRules {
         if until_ns > now_ns {
             return Ok(BlockRetention::Unchanged { until_ns });
         }
+        // Whether the first row (`end` 0) or the last row (`end` 1) of stream `at` has expired, and its
+        // period is due.
         let is_over = |at: usize, end: usize| expiries_ns[at][end].max(due_ns[&periods[at]]) <= now_ns;
         if (0..periods.len()).any(|at| is_over(at, 0) && !is_over(at, 1)) {
             return Ok(BlockRetention::Rows);
@@ -131,8 +138,9 @@ impl StreamRule {
     }
 }
 
-/// Time at which the expired rows of each period leave a block: when the last of them expires, so that the block is rewritten once,
-/// but at most [`WAIT_NS`] after the first. Both slices have an entry for each stream, the second for its first and its last row.
+/// Returns, for each period, the time at which its expired rows are removed from a block: when the last of
+/// them expires, so that the block is rewritten once, but at most [`WAIT_NS`] after the first. Both slices
+/// have one entry per stream; `expiries_ns` has the expiry times of its first and its last row.
 fn due_times(periods: &[Period], expiries_ns: &[[i64; 2]]) -> BTreeMap<Period, i64> {
     let mut ends: BTreeMap<Period, [i64; 2]> = BTreeMap::new();
     for (period, [first_ns, last_ns]) in periods.iter().zip(expiries_ns) {
@@ -170,6 +178,7 @@ impl RowRetention {
 
     /// Chooses the rows of a block that are older than `kept_from_ns`.
     pub fn before(meta: &BlockMeta, kept_from_ns: i64) -> Self {
+        // With a period of 1 ns, exactly the rows before `kept_from_ns` have expired at `kept_from_ns + 1`.
         let rules = Arc::new(RetentionRules { streams: Vec::new(), default: Period(1) });
         Self::new(&rules, meta, kept_from_ns.saturating_add(1))
     }
@@ -182,7 +191,8 @@ impl RowRetention {
         Self::new(rules, meta, ends_ns.filter(|end_ns| *end_ns <= now_ns).fold(day_ns, i64::max))
     }
 
-    /// A hash that is equal for choices of the same rows of a block.
+    /// Returns a hash of the rules and of their cut-off times, clamped to the block's time range. It stays
+    /// the same as long as the cut-offs within the block do.
     pub fn hash(&self, meta: &BlockMeta) -> u64 {
         let kept_from = |period: Period| {
             let from_ns = if period.is_zero() { i64::MIN } else { self.now_ns.saturating_sub(period.ns()) };
@@ -203,8 +213,9 @@ impl RowRetention {
         Ok(expiries_ns.iter().map(|ends_ns| ends_ns.map(|end_ns| end_ns <= self.now_ns)).collect())
     }
 
-    /// A hash that changes whenever rules for single rows have to be applied to the block: when a period is over for all its rows,
-    /// and each day while a period is over for some that have waited [`WAIT_NS`]. `None` before that, or without such rules.
+    /// Returns a hash that changes whenever the row-level rules must be applied to the block again: once when
+    /// a period has ended for all its rows, and daily while it has ended only for some rows that have waited
+    /// [`WAIT_NS`]. Returns `None` before that, or if there are no row-level rules.
     pub fn due_hash(&self, meta: &BlockMeta) -> Option<u64> {
         let Self { rules, now_ns, .. } = self;
         let progress = |period: Period| {

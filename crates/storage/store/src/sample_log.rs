@@ -1,11 +1,12 @@
 //! Samples in the write-ahead log (`docs/internals/format/wal.md`, "Samples").
 //!
-//! A sample takes a few bytes, and the labels of its series some hundred. So a record has labels only of the series that no
-//! earlier record of the segment has, and refers to the others by number. A segment can then be read without those before it,
-//! which may be gone.
+//! A sample takes a few bytes, but the labels of its series take hundreds. So a record includes the labels
+//! only of series that are new to its segment, and refers to the others by number. Each segment can be read
+//! without the earlier ones, which may be gone.
 //!
-//! The segment of a record is known only when it is written. A record that came into another segment than the one it was
-//! encoded for is written again there, and readers skip the first one.
+//! The segment of a record is known only when it is written. If a record with references lands in another
+//! segment than the one it was encoded for, it is encoded and written again, and readers skip the first
+//! version.
 
 mod read;
 mod write;
@@ -19,13 +20,15 @@ pub const WAL_VERSION: u32 = 2;
 /// First bytes of a record, and its version.
 const MAGIC: &[u8; 4] = b"TFS\x01";
 
-/// Flags in the lower bits of the number of a series: its labels follow; its number of samples follows, otherwise there is one.
+/// Flags in the lowest bits of the varint that begins a series. `HAS_LABELS` means that its labels follow.
+/// `HAS_COUNT` means that its number of samples follows; otherwise it has one sample.
 const HAS_LABELS: u64 = 1;
 const HAS_COUNT: u64 = 2;
 const SERIES_FLAG_BITS: u32 = 2;
 
-/// Other kinds of values than an integer with one of the [`SCALES`](crate::decimals::SCALES), whose number is in the lower bits.
-/// The rest of the integer tells them apart.
+/// A value begins with a varint whose lowest `KIND_BITS` bits give its kind. Kinds 0 to 2 are indexes into
+/// [`SCALES`](crate::decimals::SCALES), and the other bits hold the scaled integer. For the kind `OTHER`, the
+/// other bits distinguish `FLOAT` from `ROW`.
 const OTHER: u64 = 3;
 const KIND_BITS: u32 = 2;
 /// Eight bytes with a float.

@@ -1,4 +1,5 @@
-//! The switch of retention and the limits on the size of stored blocks, which a reload can change, and which the other compactors of a cluster can extend.
+//! Whether retention is enabled, and the limits on the size of stored blocks. A reload can change these
+//! settings, and the other compactors of a cluster can extend them.
 
 use config::Config;
 use model::PerSignal;
@@ -9,8 +10,8 @@ use std::sync::Arc;
 pub struct SizeLimits {
     /// Whether retention runs at all.
     pub is_enabled: bool,
-    /// Changes with each reload that changes what is deleted. The next round then waits as it does after a start, which leaves time to
-    /// correct a mistake.
+    /// Changes with each reload that affects which data is deleted. The next retention round is then delayed
+    /// as it is after a start, which leaves time to correct a mistake.
     pub revision: u64,
     /// Maximum size of all blocks of each signal.
     pub block_bytes: PerSignal<u64>,

@@ -259,7 +259,7 @@ impl Store {
         })
     }
 
-    /// Reads the newest entries of the catalogue, as long as the bucket shows that it works.
+    /// Reads the newest entries of the catalogue, unless the bucket is found to be down.
     ///
     /// # Errors
     /// [`base::ErrorKind::Unavailable`].

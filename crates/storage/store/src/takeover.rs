@@ -1,4 +1,8 @@
 //! Takeover: when the node that ingested some rows is gone, flushes the rows that exist only as copies.
+//!
+//! `take_over` reads the copies of that node's WAL into heads, one `Part` at a time to limit the memory.
+//! `write_part` commits the blocks of a part together with the ranges of records that they hold. These
+//! records are then *taken*, and a replay of the WAL skips them.
 
 use crate::catalogue::{Change, State, TakenRecords};
 use crate::engine::Engine;
@@ -15,18 +19,20 @@ use std::path::Path;
 use std::sync::Arc;
 use wal::{Position, Replay};
 
-/// Maximum memory of the heads whose rows one catalogue entry takes. A small process takes half of its memory for heads.
+/// Maximum memory of the heads of one part. The limit is lower if half of the budget for the heads of copies
+/// is less.
 const PART_BYTES_MAX: u64 = 256 << 20;
 /// Copies between two checks of the memory that a part takes.
 const RECORDS_PER_CHECK: usize = 64;
 
-/// Copies whose rows one catalogue entry takes.
+/// Copies that are flushed together and committed as one catalogue entry.
 #[derive(Default)]
 struct Part {
     heads: HashMap<Tenant, Arc<Head>>,
     /// Positions of the copies. The flag is false for copies whose rows are in blocks already.
     records: BTreeMap<Position, bool>,
-    /// Whether there are copies whose rows cannot be read. They are not taken: other nodes may have better ones.
+    /// Whether some copies cannot be read. They are not marked as taken, because other nodes may have intact
+    /// copies.
     has_damage: bool,
 }
 
@@ -111,7 +117,7 @@ impl Part {
                 continue;
             }
             let position = Position { segment: copy.segment, sequence: copy.sequence };
-            // A copy without a tenant is left out, as at the start.
+            // A copy whose tenant cannot be read is skipped, as it is when the index of copies is built.
             let Ok(is_stored) = is_stored(state, &copy) else { continue };
             let is_new = !is_stored;
             let batch = match is_new.then(|| Batch::decode(copy.batch.clone())).transpose() {
@@ -138,8 +144,8 @@ impl Part {
         Ok(part)
     }
 
-    /// Ranges of records without gaps, which have at least one new record each. Those that are in blocks already join ranges
-    /// that would have a gap without them.
+    /// Returns the ranges of consecutive records that have at least one new record each. Records that are
+    /// already in blocks are included, so that they do not split the ranges.
     fn taken(&self, log: LogName, at_ns: i64) -> Vec<TakenRecords> {
         let mut ranges = RecordRanges::default();
         for (position, is_new) in &self.records {

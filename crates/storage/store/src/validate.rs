@@ -26,7 +26,7 @@ pub fn validate(config: &Config) -> Result<()> {
     wal_sync(config).map(drop)
 }
 
-/// Time at which the write-ahead log is synced.
+/// Parses the setting that says when the write-ahead log is synced.
 ///
 /// # Errors
 /// [`base::ErrorKind::Invalid`] for an unknown value of `trefoil.wal_sync`.

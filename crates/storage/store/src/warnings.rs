@@ -16,7 +16,7 @@ static FAILING_WORK: Warning = Warning {
     fix: "remove the cause that the log names, and the next round catches up",
 };
 
-/// The warnings that a new process finds again only in its first round of compaction.
+/// The warnings that a restarted process can detect again only in its first round of compaction.
 pub static MAINTENANCE_WARNINGS: [&Warning; 2] = [&STUCK_BLOCK, &FAILING_WORK];
 
 impl Engine {
@@ -30,7 +30,7 @@ impl Engine {
     /// Gives up some work on a block after `error`. `work` completes "cannot …".
     ///
     /// # Errors
-    /// The cause of `error` if it may pass, so that the next round tries again.
+    /// The cause of `error` if it may be temporary, so that the next round tries again.
     pub fn give_up_unless_passing(&self, work: &str, meta: &BlockMeta, error: MergeError) -> Result<()> {
         match error {
             MergeError::Other(error)
@@ -64,8 +64,9 @@ impl Engine {
         None
     }
 
-    /// Runs a round of background work, and reports its result. `work` completes "cannot …". A process that has handed its work
-    /// to others skips the round, which ends its warning. Returns whether the warning holds.
+    /// Runs a round of background work, and raises or clears its warning. `work` completes "cannot …". A
+    /// process that has handed its work to others skips the round, which clears the warning. Returns whether
+    /// the warning is raised.
     pub async fn run_round<T>(&self, work: &str, round: impl Future<Output = Result<T>>) -> bool {
         let result = if self.division.takes_part(self.signal) { round.await.map(drop) } else { Ok(()) };
         // An outage of the bucket has its own warning.

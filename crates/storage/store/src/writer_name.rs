@@ -59,8 +59,8 @@ fn remove(dir: &Path) -> io::Result<()> {
     }
 }
 
-/// Gives the WAL in `dir` a new name, because records are missing in it that copies on other nodes may have.
-/// Under the old name these copies stay valid.
+/// Gives the WAL in `dir` a new name, because it lacks records of which other nodes may have copies. These
+/// copies stay valid under the old name.
 pub fn replace(dir: &Path) -> String {
     let name = format!("{:032x}", rand::random::<u128>());
     if let Err(error) = write(dir, &name) {

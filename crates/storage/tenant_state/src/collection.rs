@@ -253,6 +253,8 @@ impl Collection {
         if snapshot_version > version || version - snapshot_version > CHANGES_MAX {
             return Err(self.documents.corrupt(&self.name, "a change names an impossible snapshot"));
         }
+        // If the known version is in the same journal, only the later changes are read. Otherwise reading
+        // starts at the snapshot.
         let known = self.journal.filter(|known| known.snapshot_version == snapshot_version);
         let first = if known.is_some() { self.version + 1 } else { snapshot_version };
         let entries = stream::iter(first..version).map(|version| self.entry(sources, version));
@@ -332,10 +334,13 @@ impl Collection {
             let is_journal = bytes >= JOURNAL_BYTES_MIN
                 && self.documents.bucket().may_write(bucket::StoredFormat::Journals);
             let changes_max = (records.count() as u64 / 8).clamp(CHANGES_MIN, CHANGES_MAX);
+            // A change is appended only while the journal has few changes and they are smaller than the whole
+            // collection. Otherwise a new snapshot is written.
             let has_room = |journal: &JournalPosition| {
                 self.version - journal.snapshot_version < changes_max && journal.changed_bytes < bytes
             };
-            // A new snapshot also replaces objects that neither the bucket nor the local copy has.
+            // If a version of the journal is missing, a new snapshot is written, which replaces the lost
+            // objects.
             let is_intact = |journal: &JournalPosition| {
                 let mut versions = journal.snapshot_version..=self.version;
                 stored

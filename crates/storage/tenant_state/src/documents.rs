@@ -3,8 +3,9 @@
 //! Objects of a bucket never change, so each change creates an object with the next version number. Of two writers that
 //! replace the same version exactly one succeeds.
 //!
-//! A server with a local copy of the bucket keeps every document there. During an outage, reads and listings are served from the copy,
-//! after checking the other nodes for newer versions. They also restore documents that the bucket has lost. Writes always need the bucket.
+//! A server with a local copy of the bucket keeps every document there. During an outage, reads and listings
+//! are served from the copy, after checking the other nodes for newer versions. The copy is also used to
+//! restore documents that the bucket has lost. Writes always need the bucket.
 
 mod background;
 mod change;

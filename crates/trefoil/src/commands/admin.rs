@@ -32,7 +32,7 @@ pub async fn run(command: AdminCommand) -> Result<()> {
     }
 }
 
-/// The path with these further `segments` and `params`, all escaped.
+/// Returns `path` with `segments` appended and `params` as its query string, all percent-encoded.
 fn path_with(path: &str, segments: &[&str], params: &[(&str, &str)]) -> Result<String> {
     let mut url = reqwest::Url::parse("http://server")?.join(path)?;
     // URL parsing drops such a segment, and the request would then apply to the whole parent path.
@@ -53,7 +53,8 @@ fn accepted((status, text): (u16, String), path: &str) -> Result<String> {
     if status.is_success() {
         return Ok(text);
     }
-    // The server's own 404 names the missing object.
+    // The server's own 404 names the missing object, unlike an HTML page or a generic `404 page not found`.
+    // It is passed to `refusal` as a 400, so that its text is shown instead of advice about `--addr`.
     let is_explained = status == StatusCode::NOT_FOUND && !text.is_empty() && !text.starts_with(['<', '4']);
     let path = path.split('?').next().unwrap_or(path);
     Err(Rejection { status, text: refusal(if is_explained { 400 } else { status.as_u16() }, &text, path) }

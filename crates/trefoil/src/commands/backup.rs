@@ -36,7 +36,8 @@ pub async fn backup(options: BackupOptions) -> Result<()> {
     }
 }
 
-/// The backup that the command line has `named`, or else that of the configuration. A folder needs no configuration.
+/// Returns the destination `named` on the command line, or else the one in the configuration. For a named
+/// folder, the configuration is not loaded.
 pub(super) fn find_destination(
     named: Option<&Path>,
     installation: impl FnOnce() -> Result<Installation>,
@@ -54,7 +55,7 @@ pub(super) fn find_destination(
     }
 }
 
-/// Returns whether the state is complete.
+/// Flushes the server and adds a state to the backup. Returns whether that state is complete.
 async fn add_state(
     options: &BackupOptions,
     destination: &Destination,
@@ -103,7 +104,8 @@ fn warn(text: &str) {
     eprintln!("{}", Colors::stderr().warning(&visible(text)));
 }
 
-/// The files of the server, unless it runs on another host.
+/// Returns the server's own files on this host, or `None` if the server seems to run on another host or they
+/// cannot be read.
 fn host_files(installation: &Installation, config: &Config) -> Option<HostFiles> {
     match installation.host_files(config) {
         Ok(files) if installation.has_run() || files != HostFiles::default() => return Some(files),
@@ -182,7 +184,7 @@ async fn prune(destination: &Destination, keep: Keep) -> Result<()> {
     Ok(())
 }
 
-/// Shows the done and the total bytes of a copy, with one bar after the other for the signals.
+/// Returns a progress callback that shows the copied and the total bytes, with a new bar for each signal.
 pub(super) fn progress_bars() -> impl FnMut(Signal, u64, u64) + Send {
     let mut shown: Option<((Signal, u64), ProgressBar)> = None;
     move |signal, done, total| {

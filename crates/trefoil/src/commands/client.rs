@@ -102,7 +102,8 @@ impl Client {
         }
     }
 
-    /// Sends `request`, and prints the reasons why its response may lack data, and its notes.
+    /// Sends `request`, and prints the notes in the response headers and any reasons why the response may
+    /// lack data.
     async fn execute(&self, request: reqwest::RequestBuilder) -> Result<reqwest::Response> {
         let response = request.send().await.map_err(|error| self.unreachable(&error))?;
         if let Some(text) = outbox::grpc_failure(&response) {
@@ -244,8 +245,8 @@ impl Client {
         Ok((response.status().as_u16(), response.text().await?))
     }
 
-    /// Pushes lines or samples to `path` and returns the status and text of the response. With `is_backfill` they were written
-    /// long ago, and servers that allow it accept any age and rate.
+    /// Pushes lines or samples to `path` and returns the status and text of the response. `is_backfill` marks
+    /// the data as historical, so that servers which allow backfill accept it at any age and rate.
     pub async fn push(&self, path: &str, body: Vec<u8>, is_backfill: bool) -> Result<(u16, String)> {
         let url = format!("{}{path}", self.base_url);
         let mut request =
@@ -306,7 +307,7 @@ impl Client {
     }
 }
 
-/// The error of [`Client::get`] for a response that is no success.
+/// The error of [`Client::get`] for a response with an unsuccessful status.
 #[derive(Debug)]
 pub struct Rejection {
     pub status: StatusCode,

@@ -15,7 +15,7 @@ use serde::Deserialize;
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
-/// Time that the server waits in one request.
+/// Longest time in seconds that the server is asked to wait in one status request.
 const WAIT_S: u64 = 10;
 /// Pause after a request that failed: the node may be starting.
 const PAUSE: Duration = Duration::from_secs(1);

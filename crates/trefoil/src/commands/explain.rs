@@ -11,7 +11,7 @@ use std::fmt::Write as _;
 
 /// Width of bars in characters.
 const BAR_WIDTH: usize = 24;
-/// Maximum width of the column with stages. Longer stages shift the text behind them.
+/// Maximum width of the column with stages. A longer stage pushes the rest of its row to the right.
 const STAGE_WIDTH_MAX: usize = 40;
 
 /// Runs `trefoil explain`.

@@ -1,4 +1,9 @@
-//! `trefoil import`: imports metrics from the storage formats of other systems. The `history` module imports logs and traces.
+//! `trefoil import`: imports metrics from the storage formats of other systems. The `history` module imports
+//! logs and traces.
+//!
+//! In `import_metrics`, a thread reads the sources into batches, and `send_all` pushes several at a time. The
+//! responses are handled in the order of the batches, so the saved `Positions` never pass a batch that is not
+//! stored, and a later run can resume there.
 
 mod destination;
 mod external_labels;

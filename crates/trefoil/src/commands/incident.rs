@@ -1,4 +1,4 @@
-//! `trefoil incident`: saves a range and some services as one file.
+//! `trefoil incident`: saves the data of some services in a time range as one file.
 
 use super::client::Client;
 use crate::args::IncidentOptions;

@@ -43,7 +43,8 @@ pub struct StoppableInput {
 }
 
 impl StoppableInput {
-    /// Reads `input` until its end, or until `stop` is set and what is there was read.
+    /// Reads `input` on its own thread until it ends, or until `stop` is set and the pending data has been
+    /// drained.
     pub fn new(mut input: impl Read + Send + 'static, stop: StopFlag) -> Self {
         let (sender, parts) = sync_channel(PARTS_MAX);
         // The thread may still be waiting for input when the command ends. The command does not wait for the thread.

@@ -5,7 +5,8 @@ use anyhow::anyhow;
 use mcp::variables::with_placeholders;
 use query::{logql, promql, traceql};
 
-/// Detects the language of `text`. A query that is valid in several languages, such as `{app="shop"}`, counts as LogQL.
+/// Detects the language of `text`. A query that is valid in several languages, such as `{app="shop"}`, counts
+/// as LogQL. If no language can parse it, the language is guessed from typical keywords and punctuation.
 pub fn recognize(text: &str) -> Language {
     let text = &with_placeholders(text);
     if logql::parse(text).is_ok() {

@@ -21,7 +21,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Instant;
 use tokio::sync::{mpsc, oneshot};
 
-/// Size of the text in a push. Larger ones cost the server less for each line.
+/// Bytes of text per push. Larger pushes cost the server less per line.
 const PUSH_BYTES: usize = 2 << 20;
 
 /// Runs `trefoil load`.

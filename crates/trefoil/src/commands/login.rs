@@ -96,7 +96,8 @@ async fn wait_for_token(client: &Client, authorization: &DeviceAuthorization) ->
     let began = Instant::now();
     while began.elapsed().as_secs() < authorization.expires_in {
         tokio::time::sleep(Duration::from_secs(authorization.interval.clamp(1, 60))).await;
-        // The request outlives a restart of the server.
+        // A failed connection is treated as 503 and retried, because the pending login survives a restart of
+        // the server.
         let (status, text) =
             client.post_form(TOKEN_PATH, &form).await.unwrap_or_else(|error| (503, error.to_string()));
         let response: Value = serde_json::from_str(&text).unwrap_or_default();

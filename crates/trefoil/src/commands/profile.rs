@@ -1,7 +1,7 @@
 //! The servers that `trefoil setup` and `trefoil login` have stored for this user, and the one that commands use by default.
 //!
-//! Everything is stored for exactly one URL, because another scheme, port or path may be another server. The tokens have a file of
-//! their own, which older releases read too.
+//! Each profile applies to exactly one URL, because another scheme, port or path may be another server. The
+//! tokens have a file of their own, which older releases read too.
 
 use crate::args::ConnectionOptions;
 use anyhow::{Context as _, Result, bail};
@@ -36,7 +36,8 @@ struct Certificates {
     key: Option<PathBuf>,
 }
 
-/// The URL of the server that `connection` means.
+/// The URL of the server to use: the address in `connection`, or else the user's default server, or else
+/// `DEFAULT_URL`.
 pub fn url(connection: &ConnectionOptions) -> Result<String> {
     match &connection.addr {
         Some(addr) => base_url(addr),
@@ -157,7 +158,7 @@ fn read<T: Default + DeserializeOwned>(name: &str) -> Result<T> {
     serde_json::from_slice(&std::fs::read(&path).with_context(unusable)?).with_context(unusable)
 }
 
-/// Only the user can read the file.
+/// Writes `content` as JSON to a file that only the user can read.
 fn write(name: &str, content: &impl Serialize) -> Result<()> {
     let directory = directory().context("there is no place for the profile; set HOME or XDG_CONFIG_HOME")?;
     base::file::create_directory(&directory)

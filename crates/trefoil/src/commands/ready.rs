@@ -20,8 +20,9 @@ pub async fn run(options: ReadyOptions) -> Result<()> {
     let is_named = source.names_server() || source.port.is_some();
     let outcome = check_this_host(&options, is_named).await;
     if outcome.is_err() && !is_named && server::is_in_image() {
-        // The flags of the container's server, which this command cannot see, may override its file. And a mistake in the file must
-        // not get the container restarted, because the server would then not start.
+        // Try the default addresses too. The container's server may have flags that override its
+        // configuration file, and this command cannot see them. Also, a mistake in the file must not get the
+        // container restarted, because the server would then not start.
         for url in [DEFAULT_URL.to_owned(), DEFAULT_URL.replace("http:", "https:")] {
             if report(&local_client(&options, url)?).await.is_ok() {
                 return Ok(());

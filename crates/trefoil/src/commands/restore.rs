@@ -1,4 +1,8 @@
 //! `trefoil restore`: merges a state of a backup into the configured storage, and prints the report.
+//!
+//! `restore` first restores the files of the host, such as the certificate, unless it restores a single
+//! tenant. It then lets `backup::restore` merge the blocks and documents. When it runs as root, each
+//! `Handover` gives the new files to the owner of their directory, both before and after the merge.
 
 mod owner;
 
@@ -53,7 +57,8 @@ pub async fn restore(arguments: RestoreOptions) -> Result<()> {
         println!("{verb} the certificate {}", path.display());
     }
     let storage = Bucket::open(&config, &Registry::default())?;
-    // After an interruption, the new directories would pass for those of a server that runs as root.
+    // Change the owner now. After an interruption, new directories that belong to root would be mistaken for
+    // those of a server that runs as root.
     handovers.iter().try_for_each(Handover::apply)?;
     if storage.is_single_writer() && !arguments.dry_run {
         become_single_writer(&storage).await?;
@@ -124,7 +129,7 @@ async fn ask_if_replacement(state: &State, storage: &Bucket, is_whole: bool) -> 
 
 /// Makes this process the writer of a single-writer storage, in place of the server.
 async fn become_single_writer(storage: &Bucket) -> Result<()> {
-    // Presence records have random names, so asking for a new one is safe beside the server.
+    // Presence records have random names, so writing one is safe even while the server runs.
     storage.become_writer();
     if let Some(owner) = Presence::running_owner(storage).await? {
         bail!(

@@ -80,7 +80,8 @@ async fn serve(loaded: LoadedConfig, installation: Installation, is_demo: bool) 
         log_level,
         clock: Clock::System,
     };
-    // Process 1 of a container never gets a signal for which it has no handler. Nothing is acknowledged yet, so it can end at once.
+    // Install the signal handlers before the start, because process 1 of a container never gets a signal for
+    // which it has no handler. Nothing is acknowledged yet, so the process can end at once.
     let mut signals = StopSignals::of_process();
     let server = tokio::select! {
         biased;

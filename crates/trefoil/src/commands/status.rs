@@ -1,4 +1,4 @@
-//! `trefoil alerts`, `silences`, `errors` and `usage`: lists of the server as tables.
+//! `trefoil alerts`, `silences`, `errors` and `usage`: print lists from the server as tables.
 
 use super::client::Client;
 use crate::args::{ErrorsOptions, ListOptions, UsageOptions};

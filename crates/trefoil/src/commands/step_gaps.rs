@@ -1,4 +1,4 @@
-//! Tells when the steps of a metric query are so far apart that it skips the data between them.
+//! Warns when the steps of a metric query are so far apart that it skips the data between them.
 
 use crate::args::Language;
 use base::unit::{MS_NS, Period, SECOND_NS};

@@ -50,7 +50,9 @@ pub async fn print(client: &Client, options: &QueryOptions, range_ns: (i64, i64)
     Ok(())
 }
 
-/// Heading and rows of the `data` of a response. Empty cells are null.
+/// Returns the heading and the rows in the `data` of a response. Empty cells are null.
+///
+/// The response has one series per cell, row by row, so each row is a chunk with one series per statistic.
 fn read(data: &Value) -> (Vec<&str>, Vec<Vec<Value>>) {
     let names = |kind: &str| -> Vec<&str> {
         data["columns"][kind].as_array().into_iter().flatten().filter_map(Value::as_str).collect()

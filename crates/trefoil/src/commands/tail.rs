@@ -161,7 +161,7 @@ fn print_frame(text: &str, printer: &mut LinePrinter, printed: &mut PrintedLines
     for warning in warnings.iter().filter_map(Value::as_str) {
         eprintln!("{}", Colors::stderr().warning(&output::visible(warning)));
     }
-    // Each warning is a dropped entry, too.
+    // The server also lists each warning among the dropped entries, so the warnings are subtracted.
     let dropped = frame["dropped_entries"].as_array().map_or(0, Vec::len).saturating_sub(warnings.len());
     if dropped > 0 {
         let warning = format!("the server dropped {dropped} lines because this client is too slow");

@@ -1,4 +1,8 @@
 //! Times and durations on the command line, as people type them.
+//!
+//! `TimeContext::time` tries these forms in order: a Unix time, a relative time such as `1 hour ago`, a day
+//! such as `yesterday` with an optional time of day, and finally any format that the parser of log timestamps
+//! knows.
 
 use crate::args::TimeRangeOptions;
 use anyhow::{Context, Result, bail};
@@ -109,7 +113,8 @@ impl TimeContext {
             let midnight = self.midnight_ns(days_ago)?;
             return if clock.is_empty() { Some(midnight) } else { self.clock_on(midnight, clock) };
         }
-        // A time of day may still be an hour later than a log's newest line.
+        // The parser of log times allows a time of day up to an hour after `latest_ns`, so that hour is
+        // subtracted here.
         let latest_ns = self.now_ns.saturating_sub(HOUR_NS);
         let settings = TimeSettings { zone: self.zone.clone(), order: None, first_year: None, latest_ns };
         // The parser of log times requires seconds, so also try the text with the missing parts added.

@@ -38,6 +38,8 @@ enum TokenStore {
 }
 
 impl TokenStore {
+    /// Chooses between a server and a token file. An explicit address selects the server. Otherwise the local
+    /// token file is used, unless this host has no sign of a server and the user has a default server.
     fn open(options: &TokenStoreOptions) -> Result<Self> {
         let (connection, source) = (&options.connection, options.run.source());
         let server = |connection| Ok(Self::Server(Box::new(Client::new(connection)?)));

@@ -1,4 +1,9 @@
-//! Pushes log lines to a server with several concurrent requests, and retries while the server is busy or restarting.
+//! Pushes log lines to a server with several concurrent requests, and retries while the server is busy or
+//! restarting.
+//!
+//! `upload` collects chunks until they fill a push or have waited for `LINE_WAIT_MAX`. `push_in_parts` halves
+//! a request that is too large, and `push_part` retries each part with backoff. After a stop, the reader has
+//! `REST_TIME` to deliver its last chunks.
 
 use super::client::Client;
 use crate::terminal::Colors;
@@ -154,7 +159,8 @@ pub async fn upload(
     loop {
         let is_due =
             !waiting.is_empty() && (waiting_bytes >= options.push_bytes || !is_open || Instant::now() >= due);
-        // The first answer tells whether there is a server at all.
+        // Only one push may run until the first answer shows that there is a server. A push that continues
+        // the timestamp of the previous chunk also waits until all earlier pushes have ended.
         let pushes_max = match waiting.first() {
             Some(first) if has_answered && !first.continues_time => PUSHES_MAX,
             _ => 1,

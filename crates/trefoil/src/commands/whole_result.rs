@@ -14,8 +14,9 @@ pub fn has_result_stage(text: &str) -> bool {
     matches!(query::logql::parse(text), Ok(Expr::Log(log)) if log.stages.iter().any(Stage::is_result_stage))
 }
 
-/// Requests the rows that `options` ask for, or as many as the server allows, and returns the `data` of the response. Reports
-/// missing data if they fill the server's limit. `count_rows` counts the rows in `data`.
+/// Requests the rows that `options` ask for, or as many as the server allows, and returns the `data` of the
+/// response. Reports missing data if the result reaches the server's limit. `count_rows` counts the rows in
+/// `data`.
 pub async fn fetch(
     client: &Client,
     options: &QueryOptions,

@@ -9,6 +9,7 @@ const ALL_STREAMS: &str = r#"{service_name=~".+"}"#;
 
 /// Whether `text` could be a plain word search. Some word searches, such as `up` or `disk or memory`, are also valid PromQL.
 pub fn is_words(text: &str) -> bool {
+    // A name directly before a parenthesis, as in `rate(`, marks a function call.
     let mut before_parentheses = text.split('(').rev().skip(1);
     let has_call = before_parentheses
         .any(|before| before.trim_end().ends_with(|last: char| last.is_ascii_alphanumeric() || last == '_'));

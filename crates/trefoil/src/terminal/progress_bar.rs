@@ -47,7 +47,7 @@ impl ProgressBar {
         Self { title: title.to_owned(), total, done: 0, started: Instant::now(), drawn: None, is_enabled }
     }
 
-    /// Sets the progress and the `note` behind the bar.
+    /// Sets the progress, and the `note` that is shown after the bar.
     pub fn set(&mut self, done: u64, note: &str) {
         self.done = done;
         if self.is_enabled && self.drawn.is_none_or(|at| at.elapsed() >= REDRAW_INTERVAL) {

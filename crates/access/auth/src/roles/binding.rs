@@ -46,6 +46,7 @@ impl Binding {
             ));
         }
         let tenants = tenants(&config.tenants)?;
+        // Only an admin of all tenants may also administer the server.
         let of_server = (role == Role::Admin && tenants.is_none()).then_some(Permission::Admin);
         let permissions = role.permissions().given().chain(of_server).collect();
         Ok(Self {
@@ -78,6 +79,7 @@ fn user(text: &str) -> Result<(SignInMethod, String)> {
     }
 }
 
+/// Parses the tenants of a binding. Returns `None` for the wildcard, which means all tenants.
 fn tenants(ids: &[String]) -> Result<Option<Vec<Tenant>>> {
     if ids.is_empty() {
         return Err(Error::invalid("`tenants` is empty; name a tenant, or write \"*\" for all"));

@@ -20,6 +20,8 @@ pub fn cancelled_restrictions(bindings: &[RoleBindingConfig]) -> Vec<String> {
     restricted.filter_map(warning).collect()
 }
 
+/// Whether the unrestricted binding `open` cancels `restricted`. The two must share a tenant, and `open` must
+/// either apply to everybody, or give the same role to a group or user that `restricted` also names.
 fn covers(open: &RoleBindingConfig, restricted: &RoleBindingConfig) -> bool {
     let has_wildcard = |names: &[String]| names.iter().any(|name| name == WILDCARD);
     let share = |left: &[String], right: &[String]| left.iter().any(|name| right.contains(name));

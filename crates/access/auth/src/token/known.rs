@@ -17,7 +17,7 @@ pub(super) struct KnownTokens {
     accepted: HashMap<String, Arc<Token>>,
     /// The tenants of the accepted tokens.
     counts: TokenCounts,
-    /// Is told about each change before any request can use a new token.
+    /// Receives the new `counts` after each change, before any request can use a new token.
     tenancy: Tenancy,
 }
 

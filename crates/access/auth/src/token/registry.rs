@@ -1,4 +1,14 @@
-//! Tokens that a running server accepts.
+//! Keeps the tokens that a running server accepts, and authenticates requests with them.
+//!
+//! Tokens come from this node's token file and from a document in the bucket that all nodes share.
+//! `KnownTokens` merges the two.
+//!
+//! - `reload_on_change` follows both sources in the background, and copies the file's tokens to the document
+//!   (`share_file`).
+//! - `authenticate` tries the known tokens, then the users with passwords. If the secret is unknown but has
+//!   the prefix of a token, it reads both sources again (`look_again`), because the token may be new.
+//! - `add`, `revoke` and `revoke_tenant` edit the document through `change`, which retries after a concurrent
+//!   write by another node.
 
 use super::known::{KnownTokens, ListedToken};
 use super::passwords::PasswordUsers;
@@ -364,6 +374,8 @@ impl TokenRegistry {
         self.shared()?.documents.change(NAME, |turn| self.try_change(turn, decide)).await
     }
 
+    /// Makes one attempt of `change`. Returns `None` to request another attempt, which first reads the shared
+    /// tokens again.
     async fn try_change(&self, turn: Turn<'_>, decide: Decide<'_>) -> Result<Option<()>> {
         let mut collection = self.shared()?.collection.lock().await;
         if turn.is_repeated() {

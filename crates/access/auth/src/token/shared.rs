@@ -29,7 +29,8 @@ pub(super) struct SharedToken {
     /// Disk ids of the nodes that have the token in their file. If the list is empty, only the API can remove the token.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub files: Vec<Arc<str>>,
-    /// Whether the token is revoked. The entry is kept because a file still contains the token.
+    /// Whether the token is revoked. The entry is kept as long as a file contains the token, so that the file
+    /// does not add it again.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub revoked: bool,
 }
@@ -178,6 +179,8 @@ impl SharedEntries {
         for (key, entry) in &self.by_key {
             let is_in_file = file.get(&entry.token.sha256).is_some_and(|token| entry.stands_for(token));
             let was_in_file = entry.files.contains(disk);
+            // Record that this node's file has the token too. An entry without `files` was created or revoked
+            // through the API, and stays independent of the files.
             if is_in_file && !was_in_file && !entry.files.is_empty() {
                 let files = entry.files.iter().chain([disk]).cloned().collect();
                 edits.push(Edit::Set(SharedToken { files, ..entry.clone() }));

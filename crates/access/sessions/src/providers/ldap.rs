@@ -163,6 +163,9 @@ fn bind_password(config: &LdapConfig) -> Result<String> {
     }
 }
 
+/// Looks up `user` in four steps: binds as the service account if one is configured, finds the user's entry
+/// and checks that the account is enabled, collects the groups, and binds as the user if there is a
+/// `password` to check.
 async fn read_profile(
     ldap: &mut Ldap,
     config: &LdapConfig,

@@ -1,4 +1,10 @@
-//! An OpenID Connect relying party: the authorization code flow with PKCE, token refresh, and verification of access tokens from clients.
+//! An OpenID Connect relying party: the authorization code flow with PKCE, token refresh, and verification of
+//! access tokens from clients.
+//!
+//! A sign-in sends the browser to `authorization_url`. `redeem` then exchanges the callback's code for
+//! tokens, verifies the ID token, and merges its claims with the userinfo response into a `Profile`. It also
+//! returns a `Grant`, which the caller stores. With that grant, `renew` later checks that the person still
+//! exists and reads their current groups, and `revoke` gives the grant up.
 
 mod claim_path;
 mod claims;
@@ -294,6 +300,8 @@ impl Provider {
         claims.ok_or_else(|| Failure::Unconfirmed("no key of the provider has signed the token".to_owned()))
     }
 
+    /// The time from which a token with `claims` is rejected: its `exp` plus the permitted clock skew, in
+    /// Unix nanoseconds.
     fn end_ns(&self, claims: &Claims) -> i64 {
         claims.seconds("exp").unwrap_or(0).saturating_mul(SECOND_NS).saturating_add(self.config.clock_skew.0)
     }
@@ -323,6 +331,8 @@ impl Provider {
             },
         };
         grant.token_had_groups = !profile.groups.is_empty();
+        // Remember the groups that only the ID token reports. `profile_without_id_token` reuses them until
+        // that token expires.
         profile.groups.retain(|group| !info.groups.contains(group));
         grant.token_groups.clone_from(&profile.groups);
         grant.token_expires_ns = self.end_ns(claims);

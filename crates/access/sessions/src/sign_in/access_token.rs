@@ -60,7 +60,8 @@ fn limit_of(token: &AccessToken) -> Result<Option<AccessTokenLimit>, Rejection> 
     Ok(Some(AccessTokenLimit { name: printable(&names.join(" ")), permissions }))
 }
 
-/// Rejects an unknown name, because a misspelt scope must not leave a token unlimited.
+/// Parses a scope such as `trefoil:read`. An unknown name is rejected, because a misspelt scope must not
+/// leave a token unlimited.
 fn permission_of(scope: &str) -> Result<Permission, Rejection> {
     serde_json::from_value(scope.strip_prefix(SCOPE_PREFIX).into()).map_err(|_| {
         Rejection::Forbidden(format!(

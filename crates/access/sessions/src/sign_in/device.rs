@@ -47,6 +47,7 @@ impl SignIn {
         self.limits.devices_by_client.take(client, now_ns)?;
         self.limits.devices.take("", now_ns)?;
         let random = u64::from_le_bytes(random_bytes()?);
+        // The code is the lowest eight digits of `random` in base 20.
         let mut user_code: String =
             (0..8).map(|at| char::from(ALPHABET[(random / 20_u64.pow(at) % 20) as usize])).collect();
         user_code.insert(4, '-');
@@ -105,6 +106,8 @@ impl SignIn {
         let decision = if approves { Decision::Approved(owner.id.clone()) } else { Decision::Denied };
         let decided = Arc::new(DeviceRequest { decision, ..(*pending).clone() });
         let store = |entries: &Entries, edits: &mut Edits| {
+            // The request must be unchanged, or already have this decision, because the closure may run again
+            // after its edits were stored.
             if !entries.devices(self.clock.now_ns()).any(|request| *request == pending || *request == decided)
             {
                 return Err(unknown_code());
@@ -148,6 +151,7 @@ impl SignIn {
             self.add_credential(entries, edits, &owner.person, &new.credential)
         };
         self.store.change(&exchange).await?;
+        // Of several concurrent polls, only the one that removed the request has stored its token.
         let has_won = self.store.entries().has(&new.credential.id);
         Ok(if has_won { DevicePoll::Approved(new) } else { DevicePoll::Expired })
     }

@@ -55,6 +55,7 @@ impl Oidc {
     }
 }
 
+/// The state of a sign-in in progress, which the browser carries in the encrypted cookie.
 #[derive(Serialize, Deserialize)]
 struct Flow {
     challenge: Challenge,
@@ -139,6 +140,11 @@ impl SignIn {
         })
     }
 
+    /// Handles the callback: checks it against the `Flow` in `cookie`, exchanges its code for tokens, and
+    /// starts a session.
+    ///
+    /// The browser is sent back to the provider instead if a scope was rejected, or if a requested refresh
+    /// token is missing and consent has not been asked for yet.
     async fn redeem(
         &self,
         parameters: &[(String, String)],

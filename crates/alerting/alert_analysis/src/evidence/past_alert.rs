@@ -1,5 +1,8 @@
-//! Turns the reference in a line of the alert history into text. It is read under the policy of the reader, so it follows deletions,
-//! masks and retention.
+//! Rebuilds the evidence of an alert in the alert history, which stores only a reference to the data.
+//!
+//! The data is read again under the reader's policy, so deletions, masks and retention apply to the evidence.
+//! `PastAlert::resolve` finds the log lines or traces behind the rule's query, restores the title if the
+//! alert is about a new error, and then describes the alert's service.
 
 use super::{Question, annotations};
 use crate::Analyzer;
@@ -79,6 +82,7 @@ impl PastAlert {
             let scope = &Scope { tenants: tenants.to_vec(), window_ns: reference.interval_ns.max(1) };
             let engines = &reader.engines.restricted(reference.policy.clone());
             let times = FailureTimes::of_alert(reference.start_ns, reference.end_ns);
+            // `rows` and `about_service` each hold a text and its link.
             let mut rows = (String::new(), String::new());
             let expression = (!reference.query.is_empty())
                 .then(|| Expression::parse(&reference.query, Ambiguous::LogQl))

@@ -27,6 +27,8 @@ pub(crate) struct Narrower {
 }
 
 impl Narrower {
+    /// Describes each found error that has one of `alerts`, using only the data that agrees with the labels
+    /// of that alert.
     pub async fn narrow(&mut self, evaluation: &Evaluation, alerts: &[Labels]) -> Vec<NewError> {
         let (deadline, mut earlier) = (Instant::now() + SEARCH_TIME, std::mem::take(&mut self.known));
         let mut errors = Vec::new();
@@ -35,6 +37,8 @@ impl Narrower {
                 continue;
             };
             let labels = added_labels(evaluation, alert, sample);
+            // Nothing needs narrowing if the rule adds no labels. Otherwise reuse the earlier result, or
+            // search while there is time.
             let own = match earlier.remove(alert).filter(|own| own.since_ms == news.since_ms) {
                 _ if labels == SharedLabels::default() => Some(news.clone()),
                 None if Instant::now() < deadline => {

@@ -10,7 +10,8 @@ use model::Labels;
 use model::service::PlacePart;
 use std::collections::BTreeMap;
 
-/// The ids of the restored alerts, by the id and the beginning of the news that they are about.
+/// Maps the current id and start time (Unix milliseconds) of an error to the id in the labels of its restored
+/// alert.
 #[derive(Debug)]
 pub(crate) struct Takeover(BTreeMap<(String, i64), String>);
 

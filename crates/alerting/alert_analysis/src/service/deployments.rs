@@ -1,4 +1,8 @@
-//! The deployment that came shortly before a failure.
+//! Finds the deployment that came shortly before a failure.
+//!
+//! `near` reads the version labels of the service's streams into a `VersionHistory`, and takes the newest
+//! change of version around the start of the failure. If there is none, it takes the newest explicit
+//! deployment event. Services with the same name in other namespaces, clusters or environments are left out.
 
 use super::namesakes::Services;
 use super::versions::{VersionChange, VersionHistory};
@@ -30,6 +34,7 @@ pub fn near<'a>(
         let (first_ns, last_ns) = (since_ns - BEFORE_NS, until_ns.min(since_ns + AFTER_NS));
         let range = TimeRange::new(first_ns - HOUR_NS, last_ns.saturating_add(1));
         let (name, mut seen) = (&service.id.name, service.namesakes.sightings().clone());
+        // `reports` collects the explicit deployment events as (time, version, location).
         let (mut history, mut reports) = (VersionHistory::default(), Vec::new());
         for source in &SOURCES {
             let mut matchers = source.matchers()?;
@@ -42,7 +47,7 @@ pub fn near<'a>(
                 if sender.name != *name {
                     continue;
                 }
-                // Metrics and older rows may show further services of the name.
+                // Metrics and older data may reveal further services with the same name.
                 seen.add_place(sender.place.clone());
                 source.add(&stats, &mut history);
                 let newest_ns = stats.runs.iter().map(|run| run.max_ns).filter(|ns| *ns >= first_ns).max();

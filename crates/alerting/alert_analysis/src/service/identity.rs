@@ -1,4 +1,10 @@
-//! Finds the service that an alert is about, and the queries that select only its rows.
+//! Finds the service that an alert is about, and the queries that select only its data.
+//!
+//! Several services can share a name (`Namesakes`). They differ in their `Place`, such as the namespace,
+//! cluster or environment. `Mention::new` reads the candidate names and the place from an alert.
+//! `Service::find` then tries each label that can name a service, and the namespace last. It looks the value
+//! up as a service name, and then as that label of log streams. The first match with recent data in the
+//! alert's place wins.
 
 use base::Result;
 use base::unit::HOUR_NS;
@@ -23,7 +29,8 @@ const NAMED_STREAMS: [(Signal, &str); 2] = [(Signal::Line, LINES_LABEL), (Signal
 /// Label that stands for the service of an alert that names none.
 const NAMESPACE: &str = "namespace";
 
-/// The name of the service in a label. The job of OpenTelemetry's metrics begins with the namespace.
+/// The service name in the `value` of `label`. The `job` of OpenTelemetry metrics begins with the namespace,
+/// so `shop/cart` gives `cart`.
 pub fn name_in_label<'a>(label: &str, value: &'a str) -> &'a str {
     if label == "job" { value.rsplit('/').next().unwrap_or(value) } else { value }
 }
@@ -125,6 +132,7 @@ impl Service {
         mention: &Mention,
         now_ns: i64,
     ) -> Result<Option<Self>> {
+        // The fallback: a service that has the name, but has data only in other places.
         let mut elsewhere = None;
         for label in name_labels().chain([NAMESPACE]) {
             // Metrics may have the namespace of their exporter, whose logs are about something else.
@@ -215,7 +223,7 @@ fn known_range(now_ns: i64) -> TimeRange {
     TimeRange::new(now_ns - KNOWN_NS, now_ns.saturating_add(1))
 }
 
-/// Where lines and spans up to `now_ns` have each of `names`.
+/// For each of the service `names`, the places in which it has logs or spans in the hour up to `now_ns`.
 pub(super) async fn sightings(
     engines: &Engines,
     scope: &Scope,

@@ -1,4 +1,9 @@
-//! The most frequent message in the errors of a service, and its frequency before.
+//! Finds the most frequent message in the error logs of a service, and compares its frequency with the time
+//! before a failure.
+//!
+//! `most_frequent` clusters the newest 200 error lines: exceptions by fingerprint, and other messages by
+//! pattern. It derives a LogQL filter from the largest cluster (`Cluster::filter`), and uses that filter to
+//! count the message's share of all log lines in both time ranges.
 
 use base::Result;
 use base::unit::SECOND_NS;
@@ -22,9 +27,9 @@ const CONSTANT_CHARS_MIN: usize = 6;
 pub struct Message {
     /// One of the texts, without time, level and logger. An exception begins with its type.
     pub text: String,
-    /// LogQL query for the lines that say so.
+    /// LogQL query for the log lines with this message.
     pub query: String,
-    /// Share of all lines that say so.
+    /// Share of all log lines of the service that have this message.
     pub share: f64,
     /// Share of such lines in the time before the failure; `None` if there were no lines then.
     pub before: Option<f64>,
@@ -90,7 +95,8 @@ fn most_frequent_error(streams: &[ResultStream]) -> Option<(String, String)> {
         }
     }
     let (plain, exceptions): (Vec<_>, Vec<_>) = lines.iter().partition(|line| line.error.kind.is_empty());
-    // Exceptions stand last because they say more than messages, and the last cluster wins a tie.
+    // Exceptions come last, because the last cluster wins a tie and an exception is more informative than a
+    // plain message.
     let clusters = [largest_by_pattern(&plain), largest_by_fingerprint(&exceptions)];
     let cluster = clusters.into_iter().flatten().max_by_key(|cluster| cluster.count)?;
     Some((cluster.example.error.title(), cluster.filter()?))

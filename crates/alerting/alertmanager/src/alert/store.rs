@@ -107,6 +107,8 @@ impl AlertStore {
         self.charge.shrink(alert.memory_bytes());
     }
 
+    /// Removes a replaced or deleted version of an alert from the size total and from the indexes that depend
+    /// on its content. If it `has_ended`, its entries in `held` are removed too.
     fn forget_version(&mut self, alert: &Alert, has_ended: bool) {
         self.size_bytes -= alert.size_bytes();
         self.by_end.remove(&(alert.ends_ns, alert.labels.clone()));

@@ -1,5 +1,6 @@
-//! A fragment of a configuration, as an AlertmanagerConfig object gives it: one route below the root, with receivers, time intervals
-//! and inhibition rules. It has the guards of a tenant's configuration.
+//! A fragment of a configuration, as an AlertmanagerConfig object gives it: one route below the root, with
+//! receivers, time intervals and inhibition rules. Like a tenant's configuration, it may not refer to the
+//! files or the identity of this host.
 
 use super::{Config, ConfigFile, InhibitRule, InhibitRuleConfig, ReadFile, check_names, inherited};
 use crate::author::Author;
@@ -53,6 +54,8 @@ impl Fragment {
         for written in &self.file.receivers {
             let (global, mut receiver, name) =
                 (inherited::global_for(written, &main.global), written.clone(), &written.name);
+            // If the receiver would be valid with all of `global`, it lacks a value that is not inherited, so
+            // add the hint.
             receiver.complete(&global, Author::Tenant).map_err(|error| {
                 match written.clone().complete(&main.global, Author::Tenant) {
                     Ok(()) => Error::invalid(format!("{error}; {}", inherited::HINT)),

@@ -4,10 +4,12 @@
 use crate::global::GlobalConfig;
 use crate::receiver::ReceiverConfig;
 
-/// Explains an error about a value that `global` has.
+/// Hint for the error of a receiver that lacks a value which `global` has, but which is not inherited.
 pub const HINT: &str = "credentials in `global` are inherited only by receivers without an address, httpConfig or tlsConfig of their own";
 
-/// The defaults for `receiver`.
+/// The part of `main` that `receiver` inherits. Addresses and transport settings are always inherited. The
+/// credentials of a service are inherited only if all of the receiver's integrations of that kind keep the
+/// main address and connection settings.
 pub fn global_for(receiver: &ReceiverConfig, main: &GlobalConfig) -> GlobalConfig {
     let mut global = GlobalConfig::default();
     macro_rules! inherit {

@@ -39,7 +39,8 @@ pub fn values_of<'a>(tree: &Tree, text: &'a str) -> Option<(&'a str, Vec<ConfigV
     let value = |(scalar, (role, text)): (Scalar, (ValueRole, String))| {
         let is_hidden = match role {
             ValueRole::Secret => !text.is_empty(),
-            // Free JSON, such as the payload of a webhook, has only its keys to go by.
+            // Free-form JSON, such as the payload of a webhook, has no types, so the names of its keys
+            // decide.
             ValueRole::Untyped if scalar.keys.iter().any(|key| is_secret(key)) => true,
             _ if matches!(&scalar.keys[..], [.., map, key] if map == "headers" && is_secret(key)) => true,
             // The URL of any server can have a password.
@@ -57,8 +58,8 @@ pub fn values_of<'a>(tree: &Tree, text: &'a str) -> Option<(&'a str, Vec<ConfigV
     Some((text, values))
 }
 
-/// The configuration in `tree` without the secrets among its `values`, in a form that `amtool` reads, and the places of the keys that
-/// only Trefoil has. The text names those in comments.
+/// Returns the configuration in `tree` as YAML that `amtool` accepts, with the secrets among `values` masked.
+/// The keys that only Trefoil has are removed and listed in YAML comments. Their locations are also returned.
 pub fn masked(tree: &Tree, values: &[ConfigValue]) -> (String, Vec<String>) {
     let mut file = tree.to_masked_value(&mut values.iter().map(mask));
     if let Some(sections) = file.as_object_mut() {

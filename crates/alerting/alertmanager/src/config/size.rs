@@ -7,7 +7,8 @@ use std::collections::BTreeMap;
 /// A receiver without its integrations, with its entries in the maps of receivers.
 const RECEIVER_BYTES: usize = 1500;
 
-/// An integration with its default texts. The configuration has it, and so has the list from which notifications are sent.
+/// Memory of an integration with its default texts. It is held twice: in the configuration, and in the list
+/// from which notifications are sent.
 const INTEGRATION_BYTES: usize = 5000;
 
 /// Copies of each text: as a setting, in an integration, in the masked text and among the secrets.
@@ -19,7 +20,8 @@ const SECTION_BYTES: usize = 150;
 /// The built-in templates.
 const DEFAULT_TEMPLATES_BYTES: usize = 100 << 10;
 
-/// The tree of an action of a template: for each action, and for each byte in it.
+/// Memory of the syntax tree of a template action (`{{ ... }}`): a fixed part, and a part for each byte of
+/// the action.
 const ACTION_BYTES: usize = 300;
 const BYTES_PER_ACTION_BYTE: usize = 20;
 
@@ -28,6 +30,8 @@ pub fn of_tree(tree: &Tree) -> usize {
     let section = |name: &'static str| {
         tree.children().filter(move |(key, _)| *key == name).flat_map(|(_, section)| section.children())
     };
+    // The size of the `global` values that each kind of integration copies. The prefix of a key names the
+    // kind: `slack_api_url` counts for `slack_configs`, and `smtp_from` for `email_configs`.
     let mut inherited: BTreeMap<&str, usize> = BTreeMap::new();
     for (key, value) in section("global") {
         let kind = key.split('_').next().unwrap_or_default();
@@ -42,6 +46,7 @@ pub fn of_tree(tree: &Tree) -> usize {
     receivers.sum::<usize>() + tree.text_bytes() * TEXT_COPIES + sections(tree) * SECTION_BYTES
 }
 
+/// Counts the nodes without a key, such as list items, at all depths of `tree`.
 fn sections(tree: &Tree) -> usize {
     tree.children().map(|(key, child)| usize::from(key.is_empty()) + sections(child)).sum()
 }

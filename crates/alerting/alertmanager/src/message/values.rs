@@ -14,7 +14,7 @@ const ERROR_TITLE: &str = "error_title";
 /// The smallest value that rounds to five digits, and so is written with a prefix such as `k`.
 const PREFIX_FROM: f64 = 9999.5;
 
-/// Types of the dot and of an alert.
+/// Go type names of the template's root value (`.`) and of an alert.
 pub const DATA_TYPE: &str = "*template.Data";
 pub const ALERT_TYPE: &str = "template.Alert";
 
@@ -27,7 +27,7 @@ pub fn json_name(field: &str) -> Option<String> {
     }
 }
 
-/// The dot of templates.
+/// The root value (`.`) with which templates format `message`.
 pub fn data(message: &Message, markup: Markup) -> Value<'static> {
     let alerts = message.alerts.iter().map(|alert| alert_value(alert, message.now_ns, markup));
     let (firing, count) =
@@ -75,7 +75,8 @@ fn alert_value(alert: &Alert, now_ns: i64, markup: Markup) -> Value<'static> {
     )
 }
 
-/// Four significant digits. Small numbers get no prefix, because `648m` hides a share of 0.648.
+/// Formats `value` with four significant digits. Small numbers get no SI prefix, because a ratio of 0.648 is
+/// hard to recognise as `648m`.
 fn readable(value: f64) -> String {
     if value.abs() < PREFIX_FROM {
         template::go::format_float(value, b'g', 4)

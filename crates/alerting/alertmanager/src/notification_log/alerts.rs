@@ -1,4 +1,8 @@
-//! Entries with the state of alerts, whether or not a receiver knows them: the records of rule groups, and posted alerts.
+//! Log entries that store the state of alerts, whether or not a receiver was notified of them, so that the
+//! alerts survive a restart.
+//!
+//! `state_entries` stores the records of rule groups, and `posted_entries` stores the alerts that clients
+//! have posted. At startup, `StoredAlerts::restore` replays both kinds in order of time.
 
 use super::{ALERTS_BYTES_MAX, KnownAlert, Notification};
 use crate::alert::Alert;
@@ -11,7 +15,8 @@ use std::sync::Arc;
 const POSTED: &str = "posted";
 const STATE: &str = "state";
 
-/// Time by which a posted alert may outlast its stored end after a crash. Within it, repetitions are not stored.
+/// Maximum difference between the actual and the stored end of a posted alert. A repeated post that moves the
+/// end by less is usually not stored.
 pub(super) const UNSTORED_NS_MAX: i64 = 10 * MINUTE_NS;
 
 /// Memory of the posted alerts while the log is read.
@@ -21,12 +26,14 @@ const RESTORED_BYTES_MAX: u64 = 32 << 20;
 /// is over.
 const ENDED_MAX: usize = 100_000;
 
-/// Earlier releases ignore a follow-up without a receiver and without fingerprints of firing alerts.
+/// Creates an empty entry with `status`. It is marked as a follow-up, because earlier releases ignore a
+/// follow-up that has no receiver and no fingerprints of firing alerts.
 fn entry(status: &str) -> Notification {
     Notification { status: status.to_owned(), is_follow_up: true, ..Notification::default() }
 }
 
-/// Makes the entries for some `records` of `group`. Their texts are in the field from which delete requests erase values.
+/// Makes the entries for some `records` of `group`. The texts of the alerts are moved to
+/// `Notification::alerts`, because delete requests erase values from that field.
 pub fn state_entries<'a>(
     group: &GroupState,
     records: impl Iterator<Item = (RuleId, AlertId, &'a Record)>,
@@ -43,7 +50,9 @@ pub fn state_entries<'a>(
     group.parts(records, ALERTS_BYTES_MAX).into_iter().map(to_entry).collect()
 }
 
-/// Whether the log needs the posted `alert`, which has just replaced `older`.
+/// Whether the posted `alert`, which has just replaced `older`, must be written to the log. That is so if it
+/// is new, if it has changed between firing and resolved, or if it is valid for longer than `UNSTORED_NS_MAX`
+/// and its end has moved to another interval of that length.
 pub fn must_be_stored(older: Option<&Alert>, alert: &Alert) -> bool {
     let Some(older) = older else { return true };
     let is_long = alert.valid_ns().max(older.valid_ns()) > UNSTORED_NS_MAX;

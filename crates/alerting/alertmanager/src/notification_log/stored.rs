@@ -1,4 +1,10 @@
-//! The form in which a notification is stored: without quotes of rows, and without deleted values. See `docs/internals/format/alert-logs.md`.
+//! The form in which a notification is stored: without quoted log lines or spans, and without deleted values.
+//! See `docs/internals/format/alert-logs.md`.
+//!
+//! `Notification::stored_form` applies the delete requests to each alert, and removes the quotes from its
+//! annotations. A service may repeat a quote in its response, so `Echoes` drops a response body that shares
+//! eight consecutive bytes with a quote. Finally, deleted values are erased from the group key, the response
+//! and the error.
 
 use super::{KnownAlert, Notification};
 use crate::alert::Alert;
@@ -9,10 +15,10 @@ use std::sync::Arc;
 use tenant_state::alert_texts::{AlertEraser, DELETED, NOT_STORED, without_quotes};
 use xxhash_rust::xxh3::xxh3_64;
 
-/// Length from which a part of an answer that is also in a quote counts as its echo.
+/// A response counts as repeating a quote if the two share this many consecutive bytes.
 const ECHO_BYTES_MIN: usize = 8;
 
-/// The key of a group without the `deleted` labels.
+/// The group `key` with the values of the `deleted` labels replaced by `DELETED`.
 pub(crate) fn erased_group_key(key: &str, deleted: &Labels) -> String {
     deleted.iter().fold(key.to_owned(), |key, (name, value)| {
         key.replace(&format!("{name}={}", GoQuoted(value)), &format!("{name}={}", GoQuoted(DELETED)))
@@ -20,13 +26,15 @@ pub(crate) fn erased_group_key(key: &str, deleted: &Labels) -> String {
 }
 
 impl Notification {
-    /// The entry as it is written. `current` finds an alert by its labels, and `eraser` tells which requests one has missed.
+    /// The entry as it is written. `current` finds an alert by its labels. `eraser` returns the delete
+    /// requests that must still be applied to an alert, if there are any.
     pub fn stored_form(
         &self,
         current: impl Fn(&Labels) -> Option<Arc<Alert>>,
         eraser: impl Fn(&Alert) -> Option<AlertEraser>,
     ) -> Self {
         let (mut stored, mut echoes) = (self.clone(), Echoes::new([&self.answer, &self.error]));
+        // `confirmed` collects the labels of the alerts to which no delete request applies.
         let (mut erasers, mut confirmed) = (Vec::new(), Vec::new());
         let mut erase = |alert: Alert| {
             alert.quotes().for_each(|quote| echoes.find(quote));
@@ -54,6 +62,7 @@ impl Notification {
         let erasers: BTreeMap<_, _> =
             erasers.iter().map(|eraser| (eraser.deleted_labels(), eraser)).collect();
         for (deleted, eraser) in erasers {
+            // A deleted label stays in the group key if one of those alerts still has it.
             let is_gone = |(name, value): &(&str, &str)| {
                 confirmed.iter().all(|labels| labels.get(name) != Some(*value))
             };
@@ -90,7 +99,8 @@ impl<'a> Echoes<'a> {
         }
     }
 
-    /// `text` without the body of the response if that has an echo. Escapes would hide other parts of the echo.
+    /// Replaces the whole response body in `text` if it repeats a quote. Removing only the match is not
+    /// enough, because escapes would hide other parts of the quote from the search.
     fn cut(&self, text: &str) -> String {
         let body = body(text);
         if body.as_bytes().windows(ECHO_BYTES_MIN).any(|part| self.found.contains(part)) {
@@ -101,7 +111,8 @@ impl<'a> Echoes<'a> {
     }
 }
 
-/// The end of an answer or error that follows `status 400: `. Other errors come from the server itself.
+/// The response body in an answer or error: the text after a prefix such as `status 400: `. It is empty for
+/// errors that come from this server.
 fn body(text: &str) -> &str {
     text.split_once("status ").and_then(|(_, rest)| rest.split_once(": ")).map_or("", |(_, body)| body)
 }

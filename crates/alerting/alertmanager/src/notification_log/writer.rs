@@ -1,4 +1,5 @@
-//! Writes the lines of a tenant's log in batches. In a cluster each write is a call of other nodes, and a storm has thousands of lines.
+//! Writes the lines of a tenant's notification log in batches. In a cluster each write calls other nodes, and
+//! an alert storm produces thousands of lines.
 
 use super::LogLine;
 use base::{Error, Result};
@@ -8,7 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::oneshot;
 
-/// Writes at the same time. Further lines wait, and are written together.
+/// Maximum number of concurrent writes. Further lines wait, and are then written together.
 const WRITES_MAX: usize = 4;
 const BATCH_BYTES: usize = 1 << 20;
 const WRITE_TIME_MAX: Duration = Duration::from_secs(30);
@@ -37,6 +38,7 @@ impl LogWriter {
         let (sender, result) = oneshot::channel();
         {
             let mut queue = self.queue.lock();
+            // Before the queue grows, drop the lines whose callers have stopped waiting.
             if queue.lines.len() == queue.lines.capacity() {
                 queue.lines.retain(|(_, sender)| !sender.is_closed());
             }
@@ -67,7 +69,8 @@ impl LogWriter {
         }
     }
 
-    /// Takes the oldest lines of one stream for which somebody still waits. Without any, the calling task must end.
+    /// Takes a batch of the oldest lines of one stream whose callers are still waiting. An empty batch
+    /// releases the task's slot in `writes`, so the task must then end.
     fn take_batch(&self) -> Vec<WaitingLine> {
         let mut queue = self.queue.lock();
         queue.lines.retain(|(_, sender)| !sender.is_closed());

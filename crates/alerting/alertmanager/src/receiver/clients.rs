@@ -8,7 +8,7 @@ use parking_lot::Mutex;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// Maximum number of clients that are kept. The one that was not used for the longest time makes room.
+/// Maximum number of cached clients. The least recently used one is evicted.
 const CLIENTS_MAX: usize = 32;
 
 /// Everything that distinguishes one client from another.

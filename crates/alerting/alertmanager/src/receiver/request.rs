@@ -26,7 +26,7 @@ pub struct Request {
     pub headers: Vec<(&'static str, String)>,
     pub content_type: &'static str,
     pub body: Vec<u8>,
-    /// Finds a failure that the status of an answer does not tell.
+    /// Detects a failure that the HTTP status of the response does not show.
     pub find_failure: Option<FindFailure>,
 }
 
@@ -91,7 +91,8 @@ impl Request {
         let answer = Answer::read(client.send(builder).await.map_err(unanswered)?).await;
         let text = answer.text();
         let found = self.find_failure.and_then(|find| find(answer.status, &text));
-        // A service that is busy in any respect is tried again.
+        // `Busy` sorts before `Refused`, so the request is retried if either the status or the body reports a
+        // busy service.
         match found.into_iter().chain(Failure::of_status(answer.status)).min() {
             None => Ok(Receipt { text, summary: answer.reason() }),
             Some(Failure::Refused) => {
@@ -126,7 +127,8 @@ pub fn wanted_pause(error: &Error) -> Option<Duration> {
     source.downcast_ref::<WantedPause>().map(|pause| pause.0)
 }
 
-/// The error in an answer of JSON whose field `success` is `false`. Other answers have none.
+/// Returns the error text of a JSON `answer` if its field with the name `success` is `false`; otherwise
+/// `None`.
 pub fn error_unless(success: &str, answer: &str) -> Option<String> {
     let answer: Value = serde_json::from_str(answer).ok()?;
     let error = || answer["error"].as_str().map_or_else(|| answer.to_string(), str::to_owned);

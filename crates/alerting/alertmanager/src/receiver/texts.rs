@@ -13,7 +13,8 @@ const ELLIPSIS: char = '…';
 /// Names the alerts in one line.
 const SUBJECT: &str = "{{ template \"__subject\" . }}";
 
-/// Alerts in a text whose template fails with all of them, and above which formatting leaves the threads of requests.
+/// A message with more alerts is formatted as blocking work. If its template fails, it is formatted again
+/// with only this many alerts.
 const FEW_ALERTS: usize = 100;
 
 /// Formats the texts of one notification.
@@ -63,8 +64,8 @@ impl<'a> Formatter<'a> {
         Ok(truncated(self.text(template)?, length))
     }
 
-    /// Formats a text that a service requires. The subject takes the place of an empty one, such as an annotation that not all alerts
-    /// share: without a text nobody would be notified.
+    /// Formats a text that the service requires. If the result is empty, as for an annotation that not all
+    /// alerts share, the subject is used instead, because nobody would be notified without a text.
     pub fn required_text(&self, template: &str) -> Result<String> {
         let text = self.text(template)?;
         if text.trim().is_empty() { self.text(SUBJECT) } else { Ok(text) }
@@ -106,7 +107,8 @@ fn beside_requests(format: impl FnOnce() -> Result<String>) -> Result<String> {
     }
 }
 
-/// Lists, objects and quoted texts that a template has made, as with `toJson`. Other texts stay texts.
+/// Parses `text` if it is a JSON list, object or quoted string, such as the output of `toJson`. Any other
+/// text becomes a string value.
 pub fn structured(text: String) -> Value {
     match serde_json::from_str(&text) {
         Ok(value @ (Value::Array(_) | Value::Object(_) | Value::String(_))) => value,

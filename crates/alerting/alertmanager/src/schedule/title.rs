@@ -26,7 +26,11 @@ impl<'a> People<'a> {
         Self(people)
     }
 
-    /// The people whose whole name is in `title`. Neither `anna-maria` nor `anna.lee@example.org` names `anna`.
+    /// The people whose whole name is in `title`. Neither `anna-maria` nor `anna.lee@example.org` names
+    /// `anna`.
+    ///
+    /// The whole title is tried first. Otherwise its words are scanned from the left: at each position the
+    /// longest run of words that is a name wins, or else the part of an email address before the `@`.
     pub fn named_in(&self, title: &str) -> Vec<&'a str> {
         if let Some(names) = self.called(title.trim()) {
             return names;
@@ -49,6 +53,8 @@ impl<'a> People<'a> {
         named.into_iter().collect()
     }
 
+    /// The receivers called `text`: the exact match if there is one, or else all that differ only in case and
+    /// punctuation.
     fn called(&self, text: &str) -> Option<Vec<&'a str>> {
         let similar = self.0.get(&normalize(text))?;
         Some(similar.iter().find(|name| **name == text).map_or_else(|| similar.clone(), |name| vec![*name]))

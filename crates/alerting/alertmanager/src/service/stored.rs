@@ -11,7 +11,8 @@ use tenant_state::{Erasure, ErasureStage, Holder};
 pub struct StoredObjects(pub Arc<AlertmanagerService>);
 
 impl Holder for StoredObjects {
-    /// No response has the labels in an acknowledgement, so nothing needs to be hidden before they are erased.
+    /// Erases labels from acknowledgements. No API response shows these labels, so the stage `Hidden` has
+    /// nothing to do.
     fn erase<'a>(&'a self, erasure: &'a Erasure) -> BoxFuture<'a, Result<()>> {
         Box::pin(async move {
             match erasure.stage {

@@ -64,15 +64,15 @@ impl From<Repetition> for RepetitionConfig {
 }
 
 impl Repetition {
-    /// Beginning and end of the time that contains `now_ns`, or else of the next one, in Unix nanoseconds. `None` if the calendar
-    /// ends before.
+    /// The start and end of the occurrence that contains `now_ns`, or else of the next one, in Unix
+    /// nanoseconds. `None` if there is none within the range of representable times.
     pub fn next(&self, now_ns: i64) -> Option<(i64, i64)> {
         let now = Timestamp::from_nanosecond(now_ns.into()).ok()?.to_zoned_datetime(self.zone.clone());
         // Yesterday's occurrence may still be in force, and every weekday occurs within the next seven days.
         let days = (-1..=7).filter_map(|days| now.date().checked_add(Span::new().days(days)).ok());
         days.filter(|day| self.begins_on(*day)).find_map(|day| {
             let (start_ns, end_ns) = (self.time_ns(day, self.minutes.0)?, self.time_ns(day, self.minutes.1)?);
-            // A time that the change of clocks leaves out is empty.
+            // An occurrence that a change of the clocks skips entirely is empty, and is left out.
             (end_ns > now_ns && start_ns < end_ns).then_some((start_ns, end_ns))
         })
     }

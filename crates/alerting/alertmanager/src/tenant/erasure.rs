@@ -1,5 +1,6 @@
-//! The effect of delete requests on alerts. They keep their labels in memory, because these decide on routes, groups and silences.
-//! Each list, each attempt to notify and each line of the log gets a copy without the deleted values.
+//! The effect of delete requests on alerts. Alerts keep their labels in memory, because routes, groups and
+//! silences depend on them. Each list, each notification attempt and each log entry gets a copy without the
+//! deleted values.
 
 use super::{Alertmanager, AlertmanagerState};
 use crate::alert::Alert;

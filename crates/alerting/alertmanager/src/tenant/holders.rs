@@ -28,9 +28,9 @@ const ANSWER_WAIT: Duration = Duration::from_secs(2);
 /// Overlap of the time ranges of consecutive requests to a peer, because the peer records only approximate times of its changes.
 const OVERLAP_NS: i64 = 10 * SECOND_NS;
 
-/// After a response with at least this many items, the next request to the peer waits. The other two
-/// constants are the pause per item and the longest pause. In an alert storm each response has thousands of
-/// items, and the peer reports its notifications anyway.
+/// After a response with at least `LARGE_ANSWER_ITEMS` items, queries to that peer are skipped for
+/// `PAUSE_PER_ITEM` per item, up to `ASK_PAUSE_MAX`. In an alert storm each response has thousands of items,
+/// and the peer reports its notifications anyway.
 const LARGE_ANSWER_ITEMS: usize = 500;
 const PAUSE_PER_ITEM: Duration = Duration::from_millis(2);
 const ASK_PAUSE_MAX: Duration = Duration::from_secs(10);
@@ -90,6 +90,7 @@ pub enum Request {
     ReportPart(GroupState),
     /// A ruler wants the state of the group with this key, and the firing alerts with these names.
     Recall(String, Vec<String>),
+    /// A peer pushes its updates.
     Tell(Knowledge),
     /// A peer requests what the holder has learned since this time, measured on the holder's clock.
     Ask {
@@ -244,7 +245,8 @@ impl AlertmanagerState {
     /// Sends `knowledge` to the peers in the background. A peer that misses it gets it with its next query.
     pub(super) fn tell_peers(&self, knowledge: Knowledge) {
         for peer in self.environment.cluster.peers(&self.tenant) {
-            // Posted alerts come in batches already, each of which may fill a request.
+            // Posted alerts bypass the shared queue, because they already come in batches that may each fill
+            // a request.
             let outboxes =
                 if knowledge.posted.is_empty() { self.outboxes.clone() } else { Outboxes::default() };
             match outboxes.lock().entry(peer.clone()) {
@@ -261,6 +263,7 @@ impl AlertmanagerState {
             base::task::spawn_job("alert_peers", async move {
                 while let Some(knowledge) = next {
                     let _ = cluster.ask(&peer, &tenant, &Request::Tell(knowledge)).await;
+                    // Send what was queued meanwhile, and keep the peer marked as busy while doing so.
                     let mut outboxes = outboxes.lock();
                     next = outboxes.remove(&peer).flatten();
                     outboxes.extend(next.is_some().then(|| (peer.clone(), None)));

@@ -1,5 +1,9 @@
 //! Inhibition: firing alerts that suppress others. An index of source alerts is updated with each change, so
 //! a lookup does not scan the alerts.
+//!
+//! An alert has one `Source` entry for each inhibition rule whose source it matches. The entry's key is a
+//! hash of the rule and the values of its `equal` labels. `Inhibitors::of` computes the same key for a target
+//! alert, and a range query then finds a source that has not ended.
 
 use crate::alert::Alert;
 use crate::config::InhibitRule;
@@ -29,7 +33,8 @@ struct Source {
 /// Index of the alerts that can inhibit others. All calls must pass the same rules.
 #[derive(Debug)]
 pub(super) struct Inhibitors {
-    /// Sources by the policy of their rule, which limits their targets.
+    /// The sources, by the access policy of the alerting rule that made them. A source inhibits only alerts
+    /// that its policy permits.
     sources: HashMap<Policy, BTreeSet<Source>>,
     charge: Charge,
 }
@@ -42,7 +47,7 @@ impl Inhibitors {
     /// Adds `alert` in place of its `older` version.
     ///
     /// # Errors
-    /// The errors of [`Charge::grow`]. The alert does not inhibit by all rules then.
+    /// The errors of [`Charge::grow`]. The alert is then missing from the index for some rules.
     pub(super) fn replace(
         &mut self,
         rules: &[InhibitRule],
@@ -88,6 +93,8 @@ impl Inhibitors {
         rules.filter_map(move |(at, rule)| {
             let key = key(at, rule, labels);
             let firing = |is_target| {
+                // Ends are sorted in descending order, so `first..last` holds the sources that end after
+                // `now_ns`.
                 let first = Source { key, is_target, ends_ns: Reverse(i64::MAX), fingerprint: 0 };
                 let last = Source { ends_ns: Reverse(now_ns), ..first };
                 let permitted =

@@ -1,5 +1,9 @@
-//! Lists of a tenant that are collections of JSON in the bucket: silences, overrides and acknowledgements. A change writes only
-//! its own records, and the memory of each list is charged to the tenant.
+//! The lists of a tenant that are stored in the bucket as collections of JSON records: silences, overrides
+//! and acknowledgements.
+//!
+//! `read_into` loads a list, or applies the changes of other nodes to it. `change_list` asks a `Plan` for an
+//! `Edit`, writes only the changed records, and then applies the edit in memory. After a conflict it reads
+//! the list and asks the plan again. The memory of each list is charged to the tenant.
 
 use super::{AlertmanagerState, Environment, State};
 use base::{Error, Result};

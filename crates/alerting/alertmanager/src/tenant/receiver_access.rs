@@ -52,6 +52,8 @@ impl ReceiverAccess {
         let mut keeps_alerts = is_open;
         for child in &route.routes {
             self.visit(child, policy, &path, is_open);
+            // This child takes every permitted alert. None stays with this route, and none reaches a later
+            // child unless this one has `continue`.
             if policy.is_within(&child.matchers.0) {
                 keeps_alerts = false;
                 is_open &= child.continues;

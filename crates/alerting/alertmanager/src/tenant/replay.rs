@@ -1,4 +1,8 @@
-//! Replay of past alerts through the routes: the messages that receivers would have got.
+//! Replays past alerts through the routes, to find the messages that receivers would have got.
+//!
+//! The replay is an event simulation with a private `Dispatcher` and `NotificationLog`. Each step takes
+//! whichever comes first: the next start or end of an alert, or the next groups that are due. Nothing is
+//! sent.
 
 use super::delivery::notification;
 use super::{Alertmanager, Setup};

@@ -1,4 +1,8 @@
 //! Persists the alerts of a tenant in its notification log, and restores them from there.
+//!
+//! `store_alerts` writes the rule groups and the posted alerts to the log. After a restart, `restore` merges
+//! them back. If the log is complete, `await_ends` then goes through the alerts that receivers last saw as
+//! firing, and puts them back into their groups so that their resolution is still notified.
 
 use super::admission::Problems;
 use super::holders::Knowledge;
@@ -105,6 +109,8 @@ impl State {
             // other integrations have already been notified of these resolutions.
             let is_outdated =
                 firing_groups.contains(&group) && alert.provenance.is_some() && !integration.sends_resolved;
+            // An alert that still fires and is still routed to this group needs nothing. Any other is added
+            // to the group as departed.
             if !(is_outdated || (fires && group.gets(root, &labels))) {
                 let alert = Arc::new(end.map_or(alert, Alert::clone));
                 self.awaited_ns
@@ -125,6 +131,8 @@ impl State {
     fn list_unreported_ends(&mut self, ends: impl Iterator<Item = Alert>) {
         let setup = self.setup().clone();
         for alert in ends.map(Arc::new) {
+            // The group has not reported the alert if its last message is older than the alert, and it has
+            // not dropped resolved alerts since the alert ended.
             let is_owed = |group: &GroupId| {
                 let integrations = setup.receivers.get(&group.receiver).into_iter().flatten();
                 let open = integrations.filter_map(|one| self.log.open(group, &group.receiver, &one.name));

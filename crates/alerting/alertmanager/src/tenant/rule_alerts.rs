@@ -1,4 +1,5 @@
-//! Protection of the alerts of rules from other senders. Only the server gives an alert a provenance.
+//! Protects the alerts of this server's rules from other senders that post the same labels. An alert comes
+//! from a rule if it has a `provenance`, which only the server can set.
 //!
 //! A message that is ignored is no error: its sender is usually a Prometheus with the same rule, or this server's own ruler with an
 //! `alertmanager_url` that leads back here, and either would report a failure with each evaluation.
@@ -10,7 +11,7 @@ use base::unit::HOUR_NS;
 /// Minimum time between two warnings about the ignored messages of a tenant.
 const WARNING_INTERVAL_NS: i64 = HOUR_NS;
 
-/// State of the protection, beside the provenance of each alert.
+/// State for the rate-limited warning about ignored messages.
 #[derive(Debug, Default)]
 pub(super) struct RuleAlerts {
     /// Messages that were ignored since the last warning.

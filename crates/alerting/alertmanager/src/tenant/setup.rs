@@ -16,8 +16,9 @@ use std::fmt;
 use std::path::Path;
 use std::sync::Arc;
 
-/// Configuration that notifies nobody. Its alerts are listed. The forms of the UI add the first receiver to it, so its route gives each
-/// rule a group of its own, in which a further alert waits a minute at most.
+/// A configuration that notifies nobody, although its alerts are listed. The UI adds a user's first receiver
+/// to this configuration, so its route is ready for use: each rule gets its own group, in which a further
+/// alert waits at most a minute.
 const NO_RECEIVER: &str = "\
 route:
   receiver: none
@@ -122,6 +123,8 @@ impl ConfigFiles {
         }
         let mut charge = allowance.quotas.charge(allowance.tenant, allowance.kind);
         let setup = self.setup_as(author, &mut |more| {
+            // `set` does not check the limit, so the `resize` below succeeds for a stored configuration and
+            // within the granted size.
             let bytes = charge.bytes().saturating_add(more as u64);
             if is_stored || bytes <= allowance.granted_bytes {
                 charge.set(bytes);

@@ -1,8 +1,8 @@
 //! Loads the state of an Alertmanager, at startup and when its tenant moves here from another node.
 //!
-//! Routes and silences must be loaded before anybody is notified, except of the alert that says why they
-//! cannot be loaded. The notification log is only waited for briefly, because a duplicate message is better
-//! than a lost one.
+//! Routes and silences must be loaded before any notification is sent. The only exception is the alert that
+//! says why they cannot be loaded. The wait for the notification log is short, because a duplicate message is
+//! better than a lost one.
 
 use super::rule_groups::RuleGroups;
 use super::{AlertmanagerState, acknowledgements, on_call, silences};

@@ -1,4 +1,4 @@
-//! Timers of alerts whose expression turns out to have held earlier.
+//! Moves the start of an alert's `for` period back, if its expression turns out to have held earlier.
 
 use super::{AlertState, AlertTracker};
 use alert_state::{AlertId, Record};

@@ -29,7 +29,11 @@ impl AlertTracker {
         }
     }
 
-    /// Merges the `stored` state. `external` are the labels that are added to all messages.
+    /// Merges the `stored` state into this tracker. `external` holds the labels that are added to all
+    /// messages.
+    ///
+    /// Each merged record updates the matching alert in memory, or else rebuilds a firing alert from its
+    /// message. A record for which neither is possible goes to `inherited`, unless it has ended.
     pub(crate) fn adopt(&mut self, stored: RuleState, external: &Labels) {
         let mut merged = self.state(0);
         self.inherited.clear();

@@ -23,7 +23,11 @@ pub(super) struct Pauses {
 }
 
 impl Pauses {
-    /// Pauses of `query` in the `length_ns` before `last_ns`; `None` if it did not match steadily for all that time.
+    /// Measures the pauses of `query` in the `length_ns` before `last_ns`; `None` if it did not match
+    /// steadily for all that time.
+    ///
+    /// The time is scanned backwards, and the three longest pauses are kept. The two longest count as
+    /// outages, and the third is the usual pause.
     pub async fn read(
         reader: Reader<'_>,
         query: &(Language, String),

@@ -31,7 +31,7 @@ pub(super) struct Reader<'a> {
     pub scope: &'a Scope,
 }
 
-/// Parts of `range`, the newest first.
+/// Splits `range` into parts of at most `PART_NS`, the newest first.
 pub(super) fn parts(range: TimeRange) -> Vec<TimeRange> {
     let ends_ns = (0..).map(|at| range.end_ns - at * PART_NS).take_while(|end_ns| *end_ns > range.start_ns);
     ends_ns.map(|end_ns| TimeRange::new(range.start_ns.max(end_ns - PART_NS), end_ns)).collect()

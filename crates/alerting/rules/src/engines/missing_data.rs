@@ -88,8 +88,11 @@ impl Engines {
         )
     }
 
-    /// The streams of `source` that have rows in `before`, but none in `expected`, and that no stale marker has ended. The flag says
-    /// whether any stream has rows in `expected`.
+    /// Finds the streams of `source` that have gone silent. Also returns whether any stream has rows in
+    /// `expected`.
+    ///
+    /// The candidates are the streams with rows in `before`. A candidate is dropped if it has rows in
+    /// `expected`, if its last sample is a stale marker, or if its target has a failed scrape in `expected`.
     ///
     /// # Errors
     /// The errors of [`Engines::instant`].
@@ -118,7 +121,8 @@ impl Engines {
                     ..Selection::new(tenant.clone(), source.signal, range, budget.clone())
                 })
             };
-            // An index knows only the first and the last time of a run, which may enclose the whole range.
+            // The rows must be read, because the index knows only the first and the last time of a run, which
+            // may enclose the whole range.
             let (mut runs, mut has_rows) = (select(expected, false), false);
             while !(has_rows && unseen.is_empty())
                 && let Some(run) = runs.next().await
@@ -126,6 +130,7 @@ impl Engines {
                 unseen.remove(&run?.stream.fingerprint);
                 has_rows = true;
             }
+            // Read the last samples of the remaining series, and drop those that end with a stale marker.
             let last_ns = |stats: &StreamStats| stats.runs.iter().map(|run| run.max_ns).max();
             let ends_ns = || unseen.values().filter_map(last_ns).filter(|_| source.signal.has_series());
             if let Some((first_ns, end_ns)) = ends_ns().min().zip(ends_ns().max()) {

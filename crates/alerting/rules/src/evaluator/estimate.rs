@@ -12,7 +12,8 @@ use model::time::rfc3339;
 const WARNING_NS: i64 = DAY_NS;
 
 impl GroupEvaluator {
-    /// Returns the warning for the rule at the position `at`, if it records the errors of such an SLO.
+    /// Returns a warning if the rule at the position `at` records the error rate of an SLO, and one of its
+    /// pushed counters has appeared with a value above 0 within the last day.
     pub(super) async fn estimate_warning(
         &mut self,
         at: usize,

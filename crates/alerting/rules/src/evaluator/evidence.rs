@@ -63,6 +63,7 @@ impl GroupEvaluator {
                 (alert.failure, alert.causes) = (found.failure, found.causes);
             }
         }
+        // Alerts beyond `ALERTS_MAX` get a note instead of evidence, if their rule normally has evidence.
         let left_out = self.new_alerts(ts_ns).skip(ALERTS_MAX).filter(|_| self.environment.evidence > 0);
         let expects_evidence = |at: usize| has_evidence[at] || self.group.rules[at].reads_logs_or_spans;
         for new in Vec::from_iter(left_out.filter(|new| expects_evidence(new.rule))) {

@@ -62,7 +62,8 @@ impl GroupEvaluator {
 
     /// Whether another ruler evaluates all rules at `ts_ns`, or may do so on the larger side of a partition.
     pub(super) fn is_covered(&self, ts_ns: i64) -> bool {
-        // The alert about frozen rules has a complete evaluation only when no rule is frozen.
+        // The alert about frozen rules has a complete evaluation only when no rule is frozen. If that
+        // happened while a rule was frozen here, another ruler has evaluated the whole group.
         let complete_ns = self.frozen_alert.complete_ns;
         let is_of_other =
             self.rules.iter().filter_map(|state| state.freeze).any(|freeze| freeze.since_ns <= complete_ns);

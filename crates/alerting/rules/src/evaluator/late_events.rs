@@ -5,7 +5,7 @@
 //! late rows, missed evaluations ─▶ Backlog ─▶ evaluate those windows ─▶ Ledger: is it new? ─▶ results of this evaluation
 //! ```
 //!
-//! Apart from the times of arrivals, all times here are ends of windows.
+//! Apart from arrival times, every time in this module is the end of an evaluation window.
 
 mod arrivals;
 mod backlog;
@@ -122,10 +122,12 @@ impl LateEvents {
         let Windows { interval_ns, step_ns, .. } = self.windows;
         let previous_ns = end_ns - interval_ns;
         let was_complete = std::mem::take(&mut self.is_newest_complete);
+        // The previous newest window counts as missed too, unless it was evaluated over complete data.
         self.missed.add(self.newest_ns + i64::from(was_complete)..=previous_ns, step_ns);
         if step_ns < interval_ns {
             self.changed.add(previous_ns + 1..=end_ns - 1, step_ns);
         }
+        // Retry the unreadable windows, unless the pause before `retry_ns` is still running.
         if !(self.retry_ns - catch_up::RETRY_PAUSE_NS..self.retry_ns).contains(&end_ns) {
             self.missed.append(std::mem::take(&mut self.unreadable), step_ns);
         }

@@ -1,5 +1,9 @@
-//! While Trefoil itself lacks data that a rule reads, the rule's alerts fire or resolve only if the remaining
-//! data justifies it.
+//! Evaluates rules while Trefoil itself lacks data that they read. An alert then fires or resolves only if
+//! the remaining data justifies it.
+//!
+//! `query_rule` first looks for data that known outages have lost (`find_losses`). Without a loss, it runs
+//! the query as usual. With a loss or an unavailable store, a recording rule gets an error, and an alerting
+//! rule gets only the results that the missing data cannot have caused (`query_remainder`).
 
 mod effect;
 mod remainder;

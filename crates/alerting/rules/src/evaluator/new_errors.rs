@@ -1,5 +1,6 @@
-//! Rules whose expression is the selector [`NEW_ERRORS`]. No store has that metric: its series are the errors that are new or have
-//! returned. As an ordinary rule it runs once in a cluster, is restored after a restart, and takes labels and routes.
+//! Rules whose expression is the selector [`NEW_ERRORS`]. No store has that metric: its series are the errors
+//! that are new or have returned. Because these are ordinary rules, each runs once in a cluster, is restored
+//! after a restart, and supports labels and routing.
 
 use super::GroupEvaluator;
 use super::evidence::isolated;

@@ -1,4 +1,8 @@
 //! Finds the data that a query lacks because this server or one of its sources was down.
+//!
+//! `find_losses` checks each known outage against each selector that it may affect. `find_silence` looks for
+//! streams that had rows before the outage and have none now. Separately, an outage that has ended leaves a
+//! gap while it is still inside the selector's range. Each finding becomes a `Loss`.
 
 use super::GroupEvaluator;
 use super::missing_data::Query;
@@ -170,7 +174,8 @@ async fn find_silence(
         (TimeRange::new(start_ns, outage.since_ns + 1), TimeRange::new(expected_ns, data_ns + 1));
     let (silent, has_rows) = engines.silent_streams(scope, tenant, source, before, expected).await?;
     let of_feed = silent.iter().filter(|stats| feed.includes(&stats.stream.labels));
-    // The rows that senders catch up with must stay visible. A run may also have rows that are dated after the evaluation.
+    // Cap the time of the last row, so that the rows with which senders catch up stay visible. A run may also
+    // have rows that are dated after the evaluation.
     let limit_ns = if outage.ended_ns.is_some() { outage.settled_ns(*data_ns) } else { expected_ns - 1 };
     let last_row_ns = of_feed.flat_map(|stats| &stats.runs).map(|run| run.max_ns.min(limit_ns)).max();
     // While no data at all can arrive, an empty selector does not prove that the data is absent.

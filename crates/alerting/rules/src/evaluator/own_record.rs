@@ -5,8 +5,9 @@ use crate::group::ParsedRule;
 use crate::sources::{Source, sources};
 use model::OwnStream;
 
-/// Returns a warning if the alert `rule` reads the records of alerts without naming their job. The streams are not left out, because
-/// somebody may rely on such a rule for failed notifications.
+/// Returns a warning if the alerting `rule` reads the alert history and the notification log without naming
+/// their job. These streams are not excluded automatically, because somebody may rely on such a rule to
+/// detect failed notifications.
 pub(super) fn warning(rule: &ParsedRule) -> Option<String> {
     // Most rules do not name the service, so this check avoids parsing them again.
     if !rule.definition.is_alert() || !rule.expression.text.contains("trefoil") {

@@ -1,4 +1,9 @@
-//! Continues the alerts of the Prometheus that this server has replaced, and holds rules while its history is imported.
+//! Continues the alerts of the Prometheus that this server has replaced, and holds rules while its history is
+//! imported.
+//!
+//! `Predecessor::set_alerts` rebuilds the pending and firing alerts from the last samples of
+//! `ALERTS_FOR_STATE` and `ALERTS`. `continue_alerts` then assigns them to rules by name and labels, so that
+//! their timers continue.
 //!
 //! A held rule is a frozen rule whose freeze is expected, so it does not count as failing and raises no alert
 //! about itself. It also starts no alerts on the partial data, because a daily average means little while
@@ -51,7 +56,8 @@ impl Predecessor {
     /// Sets the alerts of Prometheus from the last sample of each alert state series. Timestamps are Unix
     /// milliseconds.
     pub fn set_alerts(&self, mut samples: Vec<(Labels, i64, f64)>, now_ns: i64) {
-        // Labels occur twice if Prometheus has forgotten a series in between.
+        // A series can occur twice if Prometheus had dropped it in between. After sorting, its newest sample
+        // wins.
         samples.sort_by_key(|(_, ts_ms, _)| *ts_ms);
         let mut last = BTreeMap::new();
         last.extend(samples.into_iter().map(|(labels, ts_ms, value)| (labels, (ts_ms, value))));

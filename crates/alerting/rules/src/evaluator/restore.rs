@@ -1,4 +1,9 @@
 //! Restores a group after a gap, from the alert state on the nodes that hold its tenant's alerts.
+//!
+//! `restore` recalls the stored state and merges it into the alert trackers. If this process has not
+//! evaluated the group yet, it also takes over the alerts of a replaced Prometheus, and queues the missed
+//! evaluations (`arrive`). Without a stored state, the timers are read from the metrics `ALERTS_FOR_STATE`
+//! and `ALERTS` (`read_recorded_alerts`).
 
 use super::{
     ALERT_STATE, ALERTS, ALERTS_FOR_STATE, GROUP_EVALUATION, GroupEvaluator, RULE_GROUP, alert_labels,
@@ -78,6 +83,8 @@ impl GroupEvaluator {
         let Some(previous_ns) = self.previous_ns else { return };
         let last_missed_ns = ts_ns - self.interval_ns;
         self.add_missed(schedule.next_after_ns(previous_ns), last_missed_ns, last_missed_ns + CATCH_UP_NS);
+        // Running `for` and `keep_firing_for` timers count as seen at the last evaluation, which may be later
+        // than the stored report.
         for rule in stored.rules.values_mut() {
             let has_timer = |record: &&mut Record| {
                 !record.has_ended && (record.fired_ns.is_none() || record.kept_ns.is_some())

@@ -1,5 +1,6 @@
-//! Sends alerts to the Alertmanagers. The built-in one gets the state of a group after each evaluation. Others resolve an alert
-//! that is not repeated, so firing alerts are repeated whatever happens to the evaluation.
+//! Sends alerts to the Alertmanagers. The built-in Alertmanager gets the state of a group after each
+//! evaluation. External ones resolve an alert that is not resent, so firing alerts are resent even while an
+//! evaluation is slow.
 
 use super::{GroupEvaluator, RULE_GROUP};
 use crate::alert::{AlertMessage, AlertState, AlertTracker, Resending, annotation_list};

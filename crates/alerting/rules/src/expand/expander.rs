@@ -118,7 +118,8 @@ impl<'a> Expander<'a> {
         let bytes_max = bytes_max.saturating_sub(templates.iter().map(|(name, _)| name.len()).sum());
         let (mut texts, mut all_bytes) = (Vec::with_capacity(templates.len()), 0);
         for (_, text) in templates {
-            // A rule can have thousands of annotations, which must not all get the whole size at first.
+            // A rule can have thousands of annotations. Once the texts total four times the limit, each
+            // further one gets only an equal share.
             let output_bytes =
                 if all_bytes / 4 > bytes_max { bytes_max / templates.len() } else { bytes_max };
             let (text, outcome) = self.text(text, sample, Budget { output_bytes, deadline });
@@ -200,6 +201,9 @@ impl<'a> Expander<'a> {
 
 /// Returns the length to which texts of these `lengths` must be truncated so that together they fit into
 /// `bytes`.
+///
+/// Short texts stay whole, and the others share the rest equally: lengths of 10, 50 and 200 in 100 bytes
+/// give 45.
 fn fair_length(mut lengths: Vec<usize>, mut bytes: usize) -> usize {
     lengths.sort_unstable();
     let mut share = bytes;

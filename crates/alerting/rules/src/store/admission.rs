@@ -85,6 +85,7 @@ impl Admission<'_> {
         let is_settled = self.old.as_ref().is_some_and(|old| old.replaced.strong_count() == 0);
         let freed_bytes = if is_settled { self.old_size().bytes } else { 0 };
         let mut charge = self.quotas.charge(self.tenant, ObjectKind::RuleGroup);
+        // Only the growth is checked against the limit, but the whole size is charged.
         charge.resize(size.bytes.saturating_sub(freed_bytes))?;
         charge.set(size.bytes);
         Ok(charge)

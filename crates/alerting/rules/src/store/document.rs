@@ -1,4 +1,9 @@
-//! The YAML document with the groups of a tenant, as records of a collection: one for each group, under the key of its namespace.
+//! The YAML document with the rule groups of a tenant, stored as a collection with one record for each group.
+//!
+//! A record's heading is the YAML key of its namespace, such as `shop:`, and its content is the group's list
+//! item, which begins with `- name:`. Headings and records therefore concatenate to valid YAML. `items`
+//! splits such a document by its indentation, so that each group can be parsed alone. A document with another
+//! layout is parsed as a whole.
 
 use crate::file::{GroupSize, RuleGroup, parse_namespaces, to_yaml};
 use crate::group::{Group, GroupKey, Origin};
@@ -125,8 +130,8 @@ impl Loader {
         let known: HashMap<_, _> =
             known.iter().map(|group| ((group.heading(), &group.record.content[..]), group)).collect();
         let text = String::from_utf8_lossy(content);
-        // Parses one group at a time, because the parser limits the input size and needs twenty times that in
-        // memory.
+        // Parse one group at a time, because the parser limits the size of its input and needs twenty times
+        // that size in memory.
         let Some(items) = items(&text) else { return self.groups(&text) };
         let mut groups = Vec::with_capacity(items.len());
         for (heading, item) in items {
@@ -181,6 +186,7 @@ impl Loader {
 /// Cuts a document into its groups, each with the heading above it; `None` if it is not laid out as [`to_yaml`] does it.
 pub(super) fn items(text: &str) -> Option<Vec<(&str, &str)>> {
     let first = text.lines().find(|line| line.trim_start().starts_with("- name:"))?;
+    // `marker` is the indentation and the dash with which every group begins.
     let marker = first.get(..first.find('-')? + 2)?;
     let (mut items, mut heading, mut item_start, mut at) = (Vec::new(), 0..0, None, 0);
     for line in text.split_inclusive('\n') {
@@ -193,6 +199,7 @@ pub(super) fn items(text: &str) -> Option<Vec<(&str, &str)>> {
         if begins_item {
             item_start = Some(at);
         } else if is_heading {
+            // Consecutive unindented lines form one heading, as for a long key that is written with `?`.
             heading = (if heading.end == at { heading.start } else { at })..at + line.len();
         } else if item_start.is_none() {
             return None;

@@ -7,7 +7,7 @@ use crate::owner::{Caller, Owner};
 use base::{Error, ErrorKind, Result};
 use model::{MatchOp, Matcher};
 
-/// Metrics from which the rules of all teams take their state.
+/// The metrics that hold the state of the rules of all teams. A restricted group may not record them.
 const STATE_METRICS: [&str; 4] = [ALERTS, ALERTS_FOR_STATE, GROUP_EVALUATION, RULE_FROZEN];
 
 /// Returns the owner of the group that `caller` saves in place of `old`. An edit keeps the owner; otherwise

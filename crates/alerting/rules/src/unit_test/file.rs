@@ -24,7 +24,7 @@ pub struct TestFile {
 #[serde(default, deny_unknown_fields)]
 pub struct TestCase {
     pub name: String,
-    /// Time between two samples of the series; that between two evaluations without one.
+    /// Time between two samples of the input series. The default is the evaluation interval.
     pub interval: Option<Period>,
     /// Time at which series and evaluations begin, Unix nanoseconds. Written as Unix seconds or RFC 3339.
     #[serde(rename = "start_timestamp", deserialize_with = "timestamp")]

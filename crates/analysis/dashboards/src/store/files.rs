@@ -172,6 +172,8 @@ impl Listing {
     }
 }
 
+/// Lists the dashboards in `directory` and builds their entries. The entry of a file whose state is unchanged
+/// since `before` is reused, and a problem is logged only when it is new.
 fn scan(directory: &Path, before: Option<&Scan>) -> Scan {
     let (began, mut states, listing) = (Instant::now(), HashMap::new(), list(directory));
     if before.is_none_or(|before| before.listing.problems != listing.problems) {
@@ -206,7 +208,8 @@ fn scan(directory: &Path, before: Option<&Scan>) -> Scan {
     Scan { began, states, listing, entries }
 }
 
-/// Returns the content of a file. Logs the file's name if it has changed and is not valid JSON.
+/// Returns the content of a file, which is empty if the file cannot be read. If the file `has_changed` and is
+/// unreadable or not valid JSON, logs a warning.
 fn read_and_report(path: &Path, has_changed: bool) -> Vec<u8> {
     let content = base::text_file::read_bytes(path);
     let error = match &content {

@@ -109,6 +109,8 @@ pub async fn add(objects: &Objects, name: &str, versions: Vec<Version>, bytes_ma
     added.await
 }
 
+/// Merges `added` into the `stored` history, and returns the JSON of the newest versions that fit into
+/// `VERSIONS_MAX` and `bytes_max`.
 fn merge(stored: &[u8], added: &[Version], bytes_max: u64) -> Result<Vec<u8>> {
     let mut versions = parse(stored)?;
     for one in added {

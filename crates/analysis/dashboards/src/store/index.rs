@@ -1,5 +1,9 @@
-//! The summaries and sizes of one tenant's documents, so that saving a document does not have to read the others. Nothing here blocks or
-//! does I/O.
+//! The summaries and sizes of one tenant's documents, so that saving a document does not have to read the
+//! others. Nothing here blocks or does I/O.
+//!
+//! This node's writes (`note_written`) and refreshes from the bucket (`compare`, `note_read`) update the
+//! index concurrently. Each takes a number from the counter `step` when it happens or begins. A refresh does
+//! not overwrite a document that was written at a later step.
 
 use super::Kind;
 use crate::entry::Entry;
@@ -54,7 +58,7 @@ struct Slot {
 pub struct Refresh {
     pub step: u64,
     pub began_ns: i64,
-    /// The marks that the bucket had before the listing.
+    /// The alias marks that the bucket had before the listing. They change whenever a node saves a new alias.
     pub marks: Vec<String>,
 }
 
@@ -162,6 +166,8 @@ impl Index {
         let gone: Vec<String> = slots.keys().filter(|name| !listing.contains_key(*name)).cloned().collect();
         listing.retain(|name, listed| {
             let same = slots.get_mut(name).filter(|slot| slot.state.version() == listed.version);
+            // Keep the new and changed documents. A document that this node has written takes its size from
+            // its first listing.
             same.is_none_or(|slot| *slot.object_bytes.get_or_insert(listed.bytes) != listed.bytes)
         });
         for name in gone {

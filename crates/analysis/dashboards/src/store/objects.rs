@@ -7,7 +7,8 @@ use std::collections::BTreeMap;
 use tenant_state::documents::ListedVersion;
 use tenant_state::{Document, Documents};
 
-/// Folder of the marks that tell other nodes of a new alias.
+/// Folder of the marks: objects that a node replaces to tell other nodes that it has saved a new alias, a uid
+/// from which the document's name cannot be derived.
 const MARKS_FOLDER: &str = "alias-marks";
 
 /// Access to one tenant's part of the bucket. Paths are relative to that part.

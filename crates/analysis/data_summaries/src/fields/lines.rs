@@ -13,7 +13,11 @@ use model::{QueryResult, ResultStream, Series};
 
 const NOT_LINES: &str = "query must select lines, not compute a metric";
 
-/// Counts the values of all fields in lines of `selection`.
+/// Counts the values of all fields in a sample of the log lines of `selection`. `side` is 0 for the first
+/// selection and 1 for the second.
+///
+/// A metric query first counts the matching lines over time. The sample is then read in parts of the range,
+/// according to these counts.
 pub async fn count(
     querier: &dyn Querier,
     selection: &Selection,

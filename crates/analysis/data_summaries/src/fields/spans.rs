@@ -18,7 +18,11 @@ const SPANS_PER_TRACE: usize = 10;
 /// Maximum number of resource attributes that are compared. The same limit applies to span attributes.
 const ATTRIBUTES_MAX: usize = 200;
 
-/// Counts the values of all fields in spans of `selection`.
+/// Counts the values of all fields in a sample of the spans of `selection`. `side` is 0 for the first
+/// selection and 1 for the second.
+///
+/// The attribute names are listed first, so that the search can `select` them. A metric query counts the
+/// matching spans over time, and the sample is then read in parts of the range, according to these counts.
 pub async fn count(
     querier: &dyn Querier,
     selection: &Selection,

@@ -30,7 +30,10 @@ impl ScoreFacts {
     pub fn of(system: &System<'_>, group: &Group<'_>, is_deployed: bool) -> Self {
         let (timeline, lead, latest, mut signs) =
             (&system.timeline, group.lead, group.latest(), BTreeSet::new());
+        // Each sign counts once at the cause itself, and once for all other nodes together.
         let distinct = group.symptoms.iter().filter(|one| signs.insert((one.sign, one.node == one.cause)));
+        // The reach comes from the symptoms of the lead's kind that show at the cause or in direct calls to
+        // it.
         let is_at_cause = |one: &&Symptom| {
             let is_near =
                 one.path.is_empty() || one.path.len() == 1 && matches!(one.subject, Subject::Calls(_));
@@ -42,7 +45,7 @@ impl ScoreFacts {
             reach: at_cause.map(|one| novelty::weight(system, one)).fold(0.0, f64::max),
             age: 1.0 - latest.start as f64 / timeline.steps as f64,
             is_deployed,
-            // The last step before the end may just have had no event.
+            // Skip one step after the episode, because it may just have had no event.
             pause_seconds: timeline.seconds_of(&(latest.end + 1..timeline.settled)),
             is_faded: !group.is_incident && !timeline.is_ongoing(&latest),
         }

@@ -4,7 +4,8 @@ use crate::observations::{Name, PeerKind, Span};
 use model::semconv::DB_NAMESPACE;
 use std::collections::BTreeMap;
 
-/// For each schema and host in the calls of spans, the database that each caller means by it; `None` if it means several.
+/// Maps each database name, schema and host in the spans of calls, and then each calling service, to the
+/// database that the caller means. The value is `None` if the caller uses that name for several databases.
 #[derive(Clone, Default)]
 pub struct Aliases(BTreeMap<Name, BTreeMap<Name, Option<Name>>>);
 

@@ -158,6 +158,7 @@ impl Layout {
     /// Returns a query for the lines of requests with a 4xx status, if the layout has an HTTP status.
     pub fn rejections_query(&self, selector: &str, route: &str) -> Option<String> {
         let query = self.failures_query(selector, route)?;
+        // Turn the query for failures into one for rejections, by replacing its last pattern for 5xx.
         let (before, after) = query.rsplit_once(if self.format.is_some() { r"5\d\d" } else { "5.." })?;
         Some(format!("{before}4[0-9][0-9]{after}"))
     }

@@ -1,4 +1,8 @@
-//! Counts the lines of each service by level, and those of each instance.
+//! Counts the log lines of each service by level, and those of each instance.
+//!
+//! `read` estimates the volume of each service from the indexes, and leaves out the services that are
+//! blocked, and the largest ones if the total exceeds the budget. It then scans only the times and levels of
+//! the remaining lines, and `Counter` adds them to the steps of the grid.
 
 use super::streams::{LEVELS, LineStreams, affordable, level_position, note_services, selector};
 use crate::context::{Context, Sink};
@@ -44,6 +48,7 @@ impl Sink for Counter {
         let mut instance =
             self.instances.get_mut(service).and_then(|all| all.get_mut(instances::process(labels)?));
         let rows = run.rows.as_ref();
+        // Caches the level of each content that several rows share.
         let mut levels = vec![None; rows.shared_contents()];
         for (position, ts_ns) in rows.ts_ns.iter().enumerate() {
             let Some(step) = self.grid.step_of(*ts_ns) else { continue };

@@ -1,4 +1,9 @@
 //! Extracts from one log line its error, its severity, and the dependency that it blames.
+//!
+//! `Meaning::of_line` first handles slow database statements and reports of killed processes. It parses any
+//! other line as an exception, and corrects the stored level from the line's own format. Unless the line is
+//! only informational, `describe` then builds its text, fingerprint and dependency, and `filters` builds the
+//! LogQL that finds similar lines.
 
 mod client_errors;
 pub mod dependency;
@@ -54,6 +59,8 @@ impl Meaning {
         let stated = servers::read(line);
         let is_crash = exception.is_crash() || stated.is_crash;
         let has_level = matches!(metadata.get(DETECTED_LEVEL), Some("warn" | "info" | "debug"));
+        // Unless its stored level is `warn`, `info` or `debug`, a line counts as an error if it has a stack
+        // trace or states an error level in its text.
         let is_unmarked = !has_level && (exception.language.is_some() || exceptions::has_error_level(line));
         let level = match stated.level {
             _ if is_crash || is_unmarked => Level::Error,

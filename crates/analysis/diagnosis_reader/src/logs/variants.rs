@@ -1,4 +1,8 @@
-//! Collects lines that differ only in words with digits. Only the first of them is parsed.
+//! Groups log lines that differ only in words with digits, so that only the first line of each group is
+//! parsed.
+//!
+//! `Variants::add` hashes the shape of a line, which is its text without such words. Each `Variant` keeps the
+//! meaning of its first line, and collects the steps, example traces and instances of all its lines.
 
 use super::access::{AccessLine, Outcome};
 use super::meaning::{Meaning, is_slow_statement};

@@ -28,6 +28,8 @@ pub fn of_service(meaning: &Requests, labels: &Labels) -> Option<Labels> {
         named(own, &meaning.namespace).map(|(_, value)| (PlacePart::Namespace.labels()[0], value));
     let is_among =
         |label: &str, names: &[&str]| names.iter().any(|name| service::is_named(label.as_bytes(), name));
+    // The labels of a proxy's series describe the proxy, so only its cluster and environment are kept. Other
+    // series lose only the labels that are replaced.
     let is_kept = |label: &str| match meaning.source {
         Source::Proxy => {
             [PlacePart::Cluster, PlacePart::Environment].iter().any(|part| is_among(label, part.labels()))

@@ -1,4 +1,9 @@
-//! Shares an answer about data that is still arriving, such as a diagnosis, for a few seconds (`docs/internals/design/diagnosis.md`).
+//! Shares an answer about data that is still arriving, such as a diagnosis, for a few seconds
+//! (`docs/internals/design/diagnosis.md`).
+//!
+//! Such an answer cannot be cached by the revision of its data, which changes with every push.
+//! `CacheAccess::share` instead reuses it while it is recent, the amount of data has changed by at most 1 %,
+//! and the delete requests are the same. Concurrent callers wait for the first one's result.
 
 use super::{CacheAccess, Dependencies, Key};
 use base::unit::{MINUTE_NS, SECOND_NS};
@@ -51,6 +56,8 @@ impl CacheAccess {
             return Ok(compute.await?.0);
         };
         let Question { tenants, parameters, range, now_ns, is_of_rules, .. } = question;
+        // The key has the length of the range in whole seconds. The end is left out for a range that ends
+        // about now, so that repeated queries for the last hour share an entry.
         let key = Key {
             tenants,
             view: format!("{}\n{}\n{parameters}", self.view, (range.length_ns() + SECOND_NS / 2) / SECOND_NS)

@@ -30,7 +30,8 @@ impl Collector {
     /// Merges the groups so that each pair of error and service has one group. Groups that the place filters exclude are dropped.
     pub fn join(&mut self, services: Arc<Services>) {
         let mut parts = Vec::from_iter(std::mem::take(&mut self.groups).into_values());
-        // The first part gives the group its id. Traces may be sampled and logs are not, so lines are the steadier choice.
+        // The first part gives the group its id. Parts from log lines are preferred, because traces may be
+        // sampled and logs are not.
         parts.sort_by_key(|part| {
             Reverse((part.count > 0, part.is_from_unsampled_signal(), part.service.place.parts().count()))
         });
@@ -77,6 +78,8 @@ impl Collector {
                 None => drop(groups.insert(key, group)),
             }
         }
+        // The first part of each merged set absorbs the others. Parts that occur in the range come first, and
+        // among them the target.
         parts.sort_by_key(|(_, part, own, target)| (part.count == 0, own != target));
         for (key, mut part, own, target) in parts {
             let key = *self.merged_keys.entry((target, service_key(&part.service))).or_insert(key);

@@ -1,5 +1,10 @@
-//! Combines all reports of an exception into one occurrence. The occurrence has the fields of every report, and the group of the most
-//! informative report.
+//! Combines all reports of an exception into one occurrence. The occurrence has the fields of every report,
+//! and the group of the most informative report.
+//!
+//! One exception may be recorded by several nested spans, and also logged. `add_event` first looks for an
+//! earlier event of the same occurrence, and the event with the longer stack trace decides the group.
+//! `pair_with_line` then looks for the log line. `complete` adds missing fields to an occurrence that is
+//! already counted, and `replace` takes it out of its group so that it can be counted in another.
 
 use super::{Collector, MARGIN_NS, Report};
 use crate::context::Context;
@@ -83,6 +88,8 @@ impl Collector {
         }
     }
 
+    /// Takes the log line that reports the same error as `event`. `twins` are the groups of that error under
+    /// other location labels that may belong to the same service.
     fn take_line(&mut self, event: &EventReport<'_>) -> Option<LoggedError> {
         let (number, group) = (event.number, self.groups.get(&event.number)?);
         let is_similar = |other| self.groups.get(&other).is_some_and(|other| other.may_report(group));

@@ -1,4 +1,8 @@
-//! Decides which groups keep the state of a group of an earlier release.
+//! Decides which groups keep the state, such as resolved or ignored, of a group that an earlier release
+//! formed with other fingerprints.
+//!
+//! A group loses the inherited state if it clearly began after both the upgrade and the mark, because it is
+//! then another failure. A group that already occurred by that time gets its own copy of the mark.
 
 use super::Collector;
 use crate::marks::{self, Mark, MarkState, Marks};

@@ -12,7 +12,8 @@ use model::TimeRange;
 impl Slices<'_> {
     /// Gives the group `number` of `all` its examples, from the newest steps of its histogram that have occurrences.
     pub async fn add_examples(&self, mut all: Collector, number: u64) -> Result<Collector> {
-        // The span of an event may have begun long before it, but within the same slice.
+        // The span of an event may have begun long before the event, but within the same slice. If no example
+        // is found, search again with spans that began earlier.
         for span_ns in [0, HOUR_NS, DAY_NS] {
             all = self.read_examples(all, number, span_ns + MARGIN_NS).await?;
             let examples = all.groups.get(&number).and_then(|group| group.examples.as_ref());

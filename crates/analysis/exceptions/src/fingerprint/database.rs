@@ -20,7 +20,8 @@ pub(super) fn text_after_code(message: &str) -> Option<&str> {
     is_code.then_some(rest.strip_prefix(['"', '\''])?.trim_end_matches(['"', '\'', ')']))
 }
 
-/// The pattern of the first line of `message`. Databases also put the data of a row into parentheses, or after a last colon.
+/// The pattern of the first line of `message`. Databases put the data of a row into quotes, into parentheses,
+/// or after a last colon, so these parts are replaced or removed first.
 pub(super) fn pattern(message: &str) -> String {
     let line = message.lines().next().unwrap_or("").trim();
     let line = text_after_code(line).unwrap_or(line);
@@ -34,7 +35,7 @@ pub(super) fn pattern(message: &str) -> String {
             _ if is_quote => quoted_bytes(rest, first),
             _ => first.len_utf8(),
         };
-        // A number becomes a placeholder like any other value.
+        // Replace a quoted or parenthesised value with a number, which `pattern_of` turns into a placeholder.
         numbered.push_str(if is_quote || first == '(' { " 0 " } else { &rest[..length] });
         rest = &rest[length..];
     }

@@ -7,6 +7,8 @@ use xxhash_rust::xxh3::xxh3_64;
 
 const FRAMES_COUNTED: usize = 3;
 
+/// Hashes the first three distinct application frames and the type of the root cause. The words of the
+/// message are added where the frames and the type do not suffice.
 pub(crate) fn of(exception: &Exception) -> u64 {
     let root = exception.true_causes().last();
     let (kind, message) =

@@ -1,4 +1,9 @@
-//! Tracebacks of Python. They have the root cause first, the innermost call last, and the type after the frames.
+//! Parses Python tracebacks. They have the root cause first, the innermost call last, and the type after the
+//! frames.
+//!
+//! `parse` collects `File ...` lines as frames until a less indented `Type: message` line completes one
+//! exception. It reverses the order of the frames and of the chain. Of an exception group, only the first
+//! member is read.
 
 use super::{CHAIN_MAX, FRAMES_MAX, new_cause, new_frame, split_header};
 use crate::{Cause, Frame, Language, NAME_BYTES_MAX, cut};
@@ -52,6 +57,7 @@ pub fn parse(text: &str) -> Option<(Language, Vec<Cause>)> {
     }
     chain.extend(groups.into_iter().rev());
     if chain.len() > CHAIN_MAX {
+        // Drop the middle of a long chain, so that the root cause and the outermost exception remain.
         chain.drain(CHAIN_MAX - 1..chain.len() - 1);
     }
     chain.reverse();

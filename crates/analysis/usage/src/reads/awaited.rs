@@ -32,6 +32,8 @@ impl ReadLog {
                     || names(by, label)
                     || (!is_by_metric && names(Dimension::Service, label))
             };
+            // If the selector names a row of the report, only the matchers that identify such rows and their
+            // owners stay. Otherwise only the matchers on the log level are removed.
             let has_row =
                 compile(&selector.matchers)?.iter().any(|one| names_row(&one.name) && is_specific(one));
             let stays = |label: &str| {

@@ -1,5 +1,7 @@
 //! Reads the days of a report, newest first. If time is too short to read them all, it samples: each day that
 //! is read is weighted to cover the skipped days before it.
+//!
+//! For example, if 20 days remain and there is time for 5, the next day counts for 4 days.
 
 use super::tally::Tally;
 use base::Result;

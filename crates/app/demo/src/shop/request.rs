@@ -1,4 +1,9 @@
-//! One request of a customer, with its spans and lines.
+//! Simulates one request of a customer, and produces its spans and log lines.
+//!
+//! The request has a simulated clock, `now_ns`, which `work` advances. `begin` and `end` open and close a
+//! span at the current time, and `call` wraps the handler of another service in a client span and a server
+//! span. `run` chooses `check_out` for one request in three, and `browse` otherwise. An incident that is
+//! active at the `Moment` adds delays or errors.
 
 use super::exceptions::{self, ShopException};
 use super::formats::{LineAt, NGINX_ACCESS_LOG, NGINX_ERROR_LOG, POSTGRES_LOG};
@@ -257,6 +262,7 @@ impl<'a> Request<'a> {
         self.activity.spans.push(ShopSpan { duration_ns: self.now_ns - span.start_ns, ..span });
     }
 
+    /// Advances the simulated clock by a random duration in the given range.
     fn work(&mut self, milliseconds: Range<i64>) {
         self.now_ns += self.random.in_range(milliseconds.start * MS_NS..milliseconds.end * MS_NS);
     }

@@ -152,6 +152,8 @@ impl<'a> Checkpoints<'a> {
         Self { state, pending_ids: Vec::new(), last_at: Instant::now(), is_all_accepted: true }
     }
 
+    /// Queues the ids that record the outcome of `chunk`. A chunk that failed or had lines left out gets an
+    /// exception id, so that a later run does not take it for complete just because its job is finished.
     fn note(&mut self, chunk: &PlannedChunk, outcome: &Outcome) {
         match outcome {
             Outcome::Complete => {

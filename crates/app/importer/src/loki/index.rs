@@ -44,6 +44,8 @@ pub fn prefixes(context: &Context, options: &LokiOptions) -> BTreeSet<String> {
     prefixes.into_iter().map(|prefix| prefix.trim_matches('/').to_owned()).collect()
 }
 
+/// Reads the index files below all prefixes. A table in which a file disappears during the read is listed and
+/// read again, up to `ATTEMPTS_MAX` times in total.
 pub async fn read_all(inventory: &mut Inventory<'_>) -> Result<()> {
     let context = inventory.context;
     let mut folders = prefixes(context, inventory.options);
@@ -60,7 +62,8 @@ pub async fn read_all(inventory: &mut Inventory<'_>) -> Result<()> {
     Ok(())
 }
 
-/// Returns the tables in which a file has disappeared, which means that the compactor has replaced the file.
+/// Reads the index files below `folder` that belong to the selected tenants and days. Returns the tables in
+/// which a file has disappeared, which means that the compactor has replaced the file.
 async fn read_folder(
     inventory: &mut Inventory<'_>,
     bucket: &ReadOnlyBucket,
@@ -93,6 +96,7 @@ async fn read_folder(
         let mut downloads = stream::iter(&files).map(start).buffered(DOWNLOADS_MAX).zip(stream::iter(&files));
         while let Some((download, file)) = downloads.next().await {
             let name = &file.object.name;
+            // The name is `TABLE/TENANT/FILE`, or `TABLE/FILE` for a file with all tenants.
             let table = name.rsplitn(2 + usize::from(file.tenant.is_some()), '/').last().unwrap_or_default();
             context.report_planning(&format!("reading {table}"));
             match download.map_err(|error| Error::bug("a download failed").with_source(error))? {
@@ -115,7 +119,11 @@ async fn download(bucket: ReadOnlyBucket, object: bucket::Object, directory: Pat
     Ok(file)
 }
 
-/// Reads a file a second time if it has new tenants, because their series need the server's retention.
+/// Adds the series of one index file to the inventory.
+///
+/// A series can only be added once the server has been asked for the retention of its tenant, and the
+/// synchronous callback cannot do that. So the series of new tenants are skipped, the tenants are added
+/// afterwards, and the file is read again.
 async fn read_file(inventory: &mut Inventory<'_>, file: &IndexFile, mut content: &File) -> Result<()> {
     loop {
         let mut new_tenants = BTreeSet::new();

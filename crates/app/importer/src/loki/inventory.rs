@@ -1,4 +1,8 @@
 //! Collects what the index and the listing say about each chunk.
+//!
+//! `Inventory::add` turns each index entry and each listed object into a record: six words that identify the
+//! chunk, and one word with a `Fact`. Sorting puts the records of a chunk next to each other, and
+//! `next_chunk` joins them into a `KnownChunk`.
 
 use super::LokiOptions;
 use super::deletes::DeleteRequests;
@@ -77,6 +81,7 @@ impl<'a> Inventory<'a> {
             return Ok(());
         }
         let ChunkRef { fingerprint, from_ms, through_ms, checksum } = chunk;
+        // Inverting the bits of the day makes the newest day sort first.
         let age = !(day(chunk).max(0) as u64);
         self.sorter.add([
             age,

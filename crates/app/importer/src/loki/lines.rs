@@ -1,4 +1,9 @@
 //! Turns chunks into pushes, without deleted lines and without the copies of replicas.
+//!
+//! Replicas store the same lines in chunks whose time ranges overlap. Within a day, the chunks of a stream
+//! arrive in the order of their start, so only a line at or after the start of the next chunk can occur
+//! again. `send_chunk` remembers the timestamps and hashes of those lines, and skips a line that it has
+//! already seen.
 
 use super::Detection;
 use super::deletes::LineFilter;
@@ -72,6 +77,7 @@ impl LineSender {
         let filters = tenant.deletes.filters(&selected, &times, planned.is_indexed);
         let Self { range, detection, decoder, scratch, seen, push } = self;
         push.begin_stream(&tenant.target, &labels, output)?;
+        // The start of the next chunk of this stream, or `i64::MAX` if there is none.
         let next_ns = next
             .filter(|next| next.has_stream_of(planned))
             .map_or(i64::MAX, |next| *times_ns(next.chunk).start());
@@ -85,6 +91,8 @@ impl LineSender {
                 deleted += 1;
                 return Ok(());
             }
+            // The entry is encoded first, because its encoded bytes are hashed. A duplicate is then removed
+            // again.
             let start = push.entries.len();
             put_entry(&mut push.entries, &entry, *detection);
             let is_remembered = entry.time_ns >= next_ns && seen.len() < REMEMBERED_LINES_MAX;

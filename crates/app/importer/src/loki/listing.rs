@@ -62,7 +62,7 @@ pub async fn read_all(inventory: &mut Inventory<'_>) -> Result<()> {
 struct Part {
     prefix: String,
     objects: BoxStream<'static, Result<bucket::Object>>,
-    /// Last name of the range.
+    /// The last name of the range, inclusive. `None` means that the range has no upper bound.
     until: Option<String>,
 }
 
@@ -100,6 +100,7 @@ impl<'a> Lister<'a> {
         let Some(page) = self.running.next().await else { return Ok(None) };
         let (mut part, objects) =
             page.map_err(|error| Error::bug("a listing failed").with_source(error))??;
+        // A full page means that the range may have more objects.
         if let Some(last) = objects.get(self.page_objects - 1) {
             if !self.bucket.is_local() && objects.is_sorted() {
                 self.divide(&mut part, &last.name);
@@ -109,7 +110,12 @@ impl<'a> Lister<'a> {
         Ok(Some(objects))
     }
 
-    /// Splits the names after `last` by the first digit of the fingerprint. The range from `g` on contains the remaining tenants.
+    /// Splits the names of `part` after `last` into ranges that can be listed concurrently, by the first hex
+    /// digit of the fingerprint.
+    ///
+    /// If `last` is `acme/d3...`, new listings start after `acme/e`, `acme/f` and `acme/g`, and `part` ends
+    /// at `acme/e`. The range from `g` on contains the remaining tenants. The loop runs backwards, because
+    /// each new range is cut off the end of `part`.
     fn divide(&mut self, part: &mut Part, last: &str) {
         let Object::Chunk { tenant, .. } = Object::parse(last) else { return };
         for digit in "123456789abcdefg".chars().rev() {

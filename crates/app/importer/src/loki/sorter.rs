@@ -1,4 +1,5 @@
-//! Sorts any number of records in bounded memory, through a temporary file.
+//! Sorts any number of records in bounded memory, with an external merge sort. `Sorter` appends sorted runs
+//! to a temporary file, and `Merge` merges the runs with a heap.
 
 use crate::state::failed;
 use base::Result;
@@ -75,6 +76,7 @@ pub struct Merge {
     runs: SortedRuns,
     /// The next records of each run, in descending order.
     buffers: Vec<Vec<Record>>,
+    /// A min-heap with the smallest remaining record of each run, and the index of that run.
     heads: BinaryHeap<Reverse<(Record, usize)>>,
 }
 
@@ -98,6 +100,8 @@ impl Merge {
         self.advance(run).map(|()| Some(record))
     }
 
+    /// Moves the next record of `run`, if there is one, to the heap. Refills the run's buffer from the file
+    /// when it is empty.
     fn advance(&mut self, run: usize) -> Result<()> {
         let (buffer, range) = (&mut self.buffers[run], &mut self.runs.ranges[run]);
         if buffer.is_empty() {

@@ -1,4 +1,9 @@
-//! The structure of a chunk: its header, its symbols and its table of blocks.
+//! Parses the structure of a chunk: its header, its symbols and its table of blocks.
+//!
+//! An object is a Snappy-compressed JSON header and the data, each preceded by its length. The data holds, in
+//! order: `DATA_START`, the version, the encoding (from version 2), the symbols (version 4), the blocks of
+//! lines, the table of blocks, and a trailer that locates the table and the symbols. The symbols, each block
+//! and the table are followed by their own checksums.
 
 pub mod decoder;
 
@@ -139,6 +144,8 @@ fn block_table(data: &[u8], version: u8) -> Option<&[u8]> {
     verified(data, offset, data.len().checked_sub(offset)?.checked_sub(CHECKSUM_BYTES)?)
 }
 
+/// Reads `count` entries from the table of blocks, and finds each block in `data`. `next_offset` is the start
+/// of the first block.
 fn locate_blocks<'a>(
     data: &'a [u8],
     version: u8,

@@ -83,6 +83,7 @@ impl Decompressor {
     fn read_lz4(&mut self, input: &[u8], max_bytes: usize, out: &mut Vec<u8>) -> Option<()> {
         let mut input = input.strip_prefix(&LZ4_START)?;
         let [flags, _block_size] = take_array(&mut input)?;
+        // Skip the header's checksum byte, and the eight bytes of the content size if the frame has them.
         input = input.get(if flags & LZ4_HAS_CONTENT_SIZE == 0 { 1 } else { 9 }..)?;
         if self.lz4_block.is_empty() {
             self.lz4_block = vec![0; LZ4_MAX_BLOCK_BYTES];

@@ -178,6 +178,7 @@ fn read_bolt(pairs: &[wire::bolt::Pair<'_>], file_bytes: usize, out: &mut Vec<De
         });
         check_count(out.len()).ok()?;
     }
+    // A status without a query means that a request could not be read, so the whole list fails.
     (complete.len() == statuses.len()).then_some(())
 }
 

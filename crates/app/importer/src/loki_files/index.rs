@@ -109,6 +109,8 @@ fn read_series(
     }
 }
 
+/// Replaces `out` with the chunks of one series. The times are delta-encoded: the start of a chunk is
+/// relative to the end of the previous chunk, and its end is relative to its start.
 fn decode_chunks(input: &mut &[u8], version: u8, fingerprint: u64, out: &mut Vec<IndexEntry>) -> Option<()> {
     out.clear();
     let count = take_size(input)?;

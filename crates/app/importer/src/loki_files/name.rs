@@ -94,6 +94,8 @@ fn decode_file_name(name: &str) -> Option<String> {
     Some(format!("{folder}{}", String::from_utf8(STANDARD.decode(file).ok()?).ok()?))
 }
 
+/// Parses `TENANT/FINGERPRINT/FROM:THROUGH:CHECKSUM`, or the flat form with a delimiter in place of the
+/// second slash. The numbers are hexadecimal. `base64` says whether the caller had to decode the name.
 fn parse_chunk(name: &str, base64: bool) -> Option<(String, ChunkRef, Layout)> {
     let (tenant, rest) = name.split_once('/').filter(|(tenant, _)| !tenant.is_empty())?;
     let is_delimiter = |character: char| !character.is_ascii_hexdigit();
@@ -110,6 +112,12 @@ fn parse_chunk(name: &str, base64: bool) -> Option<(String, ChunkRef, Layout)> {
     Some((tenant.to_owned(), chunk, layout))
 }
 
+/// Recognises the files of the index by the last parts of their names:
+///
+/// - `delete_requests/delete_requests.gz` and its variants hold delete requests.
+/// - `TABLE/TENANT/FILE.tsdb`, with `compactor` in the file name, is the compacted index of one tenant.
+/// - `TABLE/FILE.tsdb` is an index of all tenants. Both kinds may end with `.gz`.
+/// - Any other `.gz` file in a table belongs to boltdb-shipper.
 fn parse_index(name: &str) -> Option<Object> {
     let mut parts = name.rsplit('/');
     let (file, parent, grandparent) = (parts.next()?, parts.next()?, parts.next());

@@ -14,8 +14,9 @@ pub struct Symbols {
 }
 
 impl Symbols {
-    /// Decodes `count` length-prefixed strings that begin at `start`. The table keeps the allocation of `bytes`, because that of
-    /// an index is too large to copy. Invalid UTF-8 becomes U+FFFD.
+    /// Decodes `count` length-prefixed strings that begin at `start`. The strings are moved together within
+    /// `bytes`, whose allocation is kept, because the symbol table of an index is too large to copy. Invalid
+    /// UTF-8 becomes U+FFFD.
     pub fn decode(mut bytes: Vec<u8>, mut start: usize, count: usize) -> Result<Self> {
         if count > MAX_SYMBOLS {
             return Err(Error::limit(format!(

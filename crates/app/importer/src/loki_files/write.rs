@@ -60,7 +60,8 @@ pub fn envelope(tenant: &str, labels: &Labels, data: &[u8]) -> Result<Vec<u8>> {
     Ok([&lengths[0][..], &header, &lengths[1], data].concat())
 }
 
-/// Appends `section` and its checksum. Returns its length and offset in the form that ends a chunk.
+/// Appends `section` and its checksum. Returns the section's length and offset as two big-endian `u64`, for
+/// the trailer of a chunk.
 pub fn put_section(out: &mut Vec<u8>, section: &[u8]) -> Vec<u8> {
     let place = [section.len(), out.len()].map(|number| (number as u64).to_be_bytes()).concat();
     out.extend_from_slice(section);
@@ -111,6 +112,7 @@ pub(crate) fn chunk_data(entries: &[Entry<'_>], format: Format, offset_error: u6
     }
     let place = put_section(&mut data, &table);
     data.extend(trailer);
+    // Before version 4, the trailer has only the offset of the table, without its length.
     data.extend(if version >= 4 { &place[..] } else { &place[8..] });
     Ok(data)
 }
@@ -147,6 +149,8 @@ pub fn index(version: u8, series: &[Series<'_>]) -> Result<Vec<u8>> {
 /// Assembles an uncompressed index from its encoded symbol table and series.
 pub fn index_file(version: u8, symbols: &[u8], series: &[Vec<u8>]) -> Vec<u8> {
     let mut file = [&INDEX_START[..], &[version]].concat();
+    // The table of contents has nine fields. The reader needs only the offsets of the symbols, the series and
+    // the end of the series.
     let mut offsets = [0; 9];
     offsets[0] = file.len();
     file.extend((symbols.len() as u32).to_be_bytes());

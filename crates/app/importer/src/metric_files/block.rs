@@ -86,12 +86,13 @@ impl BlockMeta {
         self.thanos.labels.get("__org_id__").map(String::as_str)
     }
 
-    /// Whether the block comes from a bucket of Mimir or Cortex, whose directories are tenants. Thanos requires external labels.
+    /// Whether the block comes from a bucket of Mimir or Cortex, whose directories are tenants. Such a block
+    /// was uploaded, but has only internal labels, whereas Thanos requires external labels.
     pub fn is_from_tenant_directory(&self) -> bool {
         !self.thanos.source.is_empty() && self.thanos.labels.keys().all(|name| name.starts_with("__"))
     }
 
-    /// Whether the samples are averages that Thanos has made of others.
+    /// Whether Thanos has downsampled the block, so that it holds aggregates instead of raw samples.
     pub fn is_downsampled(&self) -> bool {
         self.thanos.downsample.resolution > 0
     }
@@ -102,7 +103,7 @@ pub struct Block {
     meta: BlockMeta,
     index: Index,
     chunks: ChunkFiles,
-    /// Deleted time ranges by series.
+    /// Deleted time ranges in Unix milliseconds, with both ends included, by series id.
     tombstones: HashMap<u64, Vec<(i64, i64)>>,
 }
 

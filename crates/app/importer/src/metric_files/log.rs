@@ -1,5 +1,9 @@
-//! Write-ahead log of Prometheus: the samples of the newest hours, which are not in blocks yet. A checkpoint holds what is left of
-//! removed segments.
+//! Reads Prometheus' write-ahead log (WAL), which has the samples of the newest hours that are not in blocks
+//! yet. The WAL consists of numbered segments and a checkpoint, which holds the records that are still needed
+//! from removed segments.
+//!
+//! `read` makes two passes: the first collects the labels and tombstones of the series, and the second
+//! decodes the samples.
 
 mod record;
 mod segment;

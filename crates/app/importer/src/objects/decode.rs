@@ -121,7 +121,11 @@ pub fn configuration(bytes: &[u8]) -> Result<Option<Value>> {
     Ok((!message.bytes(2).is_empty()).then_some(body))
 }
 
-/// Returns the silences that have not ended at `now_ns`.
+/// Decodes the `fullstate` object of an Alertmanager, and returns the silences that have not ended at
+/// `now_ns`.
+///
+/// The state is a list of parts, each with a key and data. The data of a part whose key starts with `sil:` is
+/// a sequence of length-prefixed silences.
 pub fn silences(bytes: &[u8], now_ns: i64) -> Result<Vec<Value>> {
     let mut found = Vec::new();
     for part in Message::read(Message::read(bytes)?.bytes(1))?.all(1) {
@@ -147,7 +151,7 @@ pub fn silences(bytes: &[u8], now_ns: i64) -> Result<Vec<Value>> {
 
 fn matcher(bytes: &[u8]) -> Result<Value> {
     let matcher = Message::read(bytes)?;
-    // The types are =, =~, != and !~.
+    // The types 0 to 3 are `=`, `=~`, `!=` and `!~`.
     let kind = matcher.number(1);
     Ok(
         json!({"name": matcher.text(2), "value": matcher.text(3), "isRegex": kind % 2 == 1, "isEqual": kind < 2}),

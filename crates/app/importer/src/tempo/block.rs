@@ -34,8 +34,10 @@ impl Block {
         Amount { objects: 1, stored_bytes, bytes: stored_bytes.saturating_mul(COMPRESSION_RATIO) }
     }
 
-    /// Keeps only the bounds of `range` that cut the block. Late spans start before their block, and imports of
-    /// adjacent ranges would otherwise both leave them out.
+    /// Returns `range` with each bound removed that does not lie inside the time range of the block. Late
+    /// spans start before their block, and imports of adjacent ranges would otherwise both leave them out.
+    ///
+    /// For a block from 10:00 to 11:00, the range from 9:00 to 10:30 becomes everything before 10:30.
     pub fn cut(&self, range: &Range<i64>) -> Range<i64> {
         let start = if range.start > self.meta.range.start { range.start } else { i64::MIN };
         let end = if range.end < self.meta.range.end { range.end } else { i64::MAX };

@@ -1,7 +1,8 @@
 //! Lists the blocks of a tenant while Tempo may be writing and compacting them.
 //!
-//! Tempo writes `meta.json` last. A compaction finishes its new blocks, renames this file of the inputs to
-//! `meta.compacted.json`, and deletes them later. The tenant's index is not used, because it can be stale.
+//! Tempo writes `meta.json` last. A compaction finishes its new blocks, renames the `meta.json` of each input
+//! block to `meta.compacted.json`, and deletes the inputs later. The tenant's index is not used, because it
+//! can be stale.
 
 use super::block::Block;
 use crate::target::Target;
@@ -49,6 +50,7 @@ pub async fn tenants(bucket: &ReadOnlyBucket) -> Result<Vec<String>> {
 
 async fn block_ids(bucket: &ReadOnlyBucket, tenant: &str) -> Result<Vec<String>> {
     let mut names = bucket.folders(tenant).await?;
+    // A block id is a UUID.
     names.retain(|name| name.split('-').map(str::len).eq([8, 4, 4, 4, 12]));
     Ok(names)
 }
@@ -90,7 +92,9 @@ impl Catalog {
             ids.retain(|id| matches!(self.entries.get(id), None | Some(Entry::Incomplete)));
             let read = |id: String| async move { (read_entry(bucket, target, &id).await, id) };
             let mut entries = stream::iter(ids).map(read).buffered(PARALLEL_REQUESTS);
-            // The replacement of a block that is gone may have been finished after this listing.
+            // If a listed block turns out to be compacted or gone, its replacement may have been finished
+            // after this listing, so the tenant is listed again. A block that is still incomplete in a later
+            // listing causes no further one.
             let mut is_complete = true;
             while let Some((entry, id)) = entries.next().await {
                 let entry = entry?;

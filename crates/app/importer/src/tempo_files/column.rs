@@ -88,18 +88,22 @@ fn damaged(error: ParquetError) -> Error {
     Error::corrupt(error.to_string())
 }
 
-/// An entry of a column is a value or a null, with its levels.
+/// A cursor over the entries of one column, which are decoded in batches. An entry is a value or a null, with
+/// its definition and repetition levels.
 pub struct Column<'a> {
     pub leaf: &'a Leaf,
     definitions: Vec<i16>,
     repetitions: Vec<i16>,
+    /// The index of the next entry in `definitions` and `repetitions`.
     entry: usize,
+    /// The index of the next value in the decoder's batch, which has no nulls.
     value: usize,
     decoder: Decoder,
     pages: Pages<'a>,
     queue: mpsc::Sender<Page>,
     has_dictionary: bool,
-    /// Sizes of the largest data page and batch so far. Their memory stays charged.
+    /// Sizes of the largest data page and batch so far. They have been subtracted from the memory budget, and
+    /// are never given back.
     page_bytes: usize,
     batch_bytes: usize,
 }

@@ -1,4 +1,7 @@
-//! The footer of a Parquet file: the schema, and the positions of the columns of each row group.
+//! Reads the footer of a Parquet file: the schema, and the positions of the columns of each row group.
+//!
+//! The file ends with the footer, its length in four bytes, and `PAR1`. The footer is a Thrift struct, and
+//! the field numbers in this file are those of `parquet.thrift`.
 
 use crate::tempo_files::thrift::read_struct;
 use crate::tempo_files::{Source, read_range};
@@ -73,6 +76,8 @@ impl Footer {
         Self::parse(&bytes, start).map_err(|error| Error::corrupt(format!("the footer is damaged: {error}")))
     }
 
+    /// Parses `FileMetaData`, in which field 2 is the schema, 3 the number of rows and 4 the row groups.
+    /// `data_bytes` is the size of the file before the footer.
     fn parse(bytes: &[u8], data_bytes: u64) -> Result<Self> {
         let mut footer = Self::default();
         let numbers = read_struct(&mut Reader::new(bytes, Protocol::Compact), &mut |reader, field| {
@@ -97,7 +102,11 @@ impl Footer {
         Ok(footer)
     }
 
-    /// Reads an element of the schema and its descendants, which follow it.
+    /// Reads an element of the schema and its descendants, which follow it in depth-first order. `left` is
+    /// the number of elements that may still be read.
+    ///
+    /// Field 1 is the physical type, which only leaves have, 3 is the repetition type, 4 the name and 5 the
+    /// number of children.
     fn read_element(
         &mut self,
         reader: &mut Reader<'_>,
@@ -153,6 +162,8 @@ fn read_row_group(reader: &mut Reader<'_>, leaves: &[Leaf], data_bytes: u64) -> 
     Ok(RowGroup { rows: numbers.required(3, "number of rows")?, chunks })
 }
 
+/// Reads `ColumnMetaData`. The chunk starts at its dictionary page (field 11) if it has one, and otherwise at
+/// its first data page (field 9).
 fn read_chunk(reader: &mut Reader<'_>, leaf: &Leaf, data_bytes: u64) -> Result<Chunk> {
     let mut path = Vec::new();
     let numbers = read_struct(reader, &mut |reader, field| {

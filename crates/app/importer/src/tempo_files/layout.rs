@@ -1,4 +1,8 @@
 //! Finds the columns of each OTLP field. All differences between the versions are decided here.
+//!
+//! A row of a block is a trace, with nested lists of resources (`rs`), scopes (`rs.ss`) and spans
+//! (`rs.ss.Spans`). The `Layout` describes each of these messages as a list of protobuf field numbers, each
+//! with the columns that supply its value.
 
 mod field_numbers;
 
@@ -106,7 +110,7 @@ pub enum Field {
 /// Fields with their numbers in OTLP.
 pub type Message = Vec<(u32, Field)>;
 
-/// A general list of attributes.
+/// The list of key-value pairs that holds all attributes without a column of their own.
 pub struct Attributes {
     /// The first column has the keys.
     pub list: List,
@@ -138,6 +142,8 @@ impl Layout {
         let names = schema.iter().map(Leaf::name).collect();
         let mut builder = Builder { meta, version: meta.version()?, names, leaves: Vec::new() };
         let trace_id = builder.column("", "TraceID")?;
+        // The list of resources includes the columns of its scopes and spans, so all three lists end at the
+        // last column.
         let (resources, resource) = (builder.leaves.len(), builder.resource()?);
         let (scopes, scope) = (builder.leaves.len(), builder.scope()?);
         let (spans, span) = (builder.column(SPAN, "StartTimeUnixNano")?, builder.span()?);

@@ -114,6 +114,7 @@ fn put_general_value(out: &mut Vec<u8>, rows: &mut Rows<'_>, attributes: &Attrib
             protobuf => out.extend_from_slice(protobuf),
         }
     }
+    // An empty array has no value in any column. Field 5 of `AnyValue` is `array_value`.
     if is_array && out.len() == start {
         put_message(out, 5, |_| {});
     }
@@ -134,6 +135,7 @@ fn put_values(
     if !is_array && !rows.continues(column, depth) {
         return Ok(());
     }
+    // The value is an array after all, so its first element is moved into the `array_value` field.
     let first = out.split_off(start);
     put_nested(out, 5, |out| {
         put_bytes(out, 1, &first);
@@ -150,6 +152,7 @@ fn put_scalar(out: &mut Vec<u8>, value: Value<'_>) {
     match value {
         Value::Null => {}
         Value::Bytes(text) => {
+            // The tag of field 1, `string_value`, which is length-delimited.
             out.push(1 << 3 | 2);
             varint::put_bytes(out, text);
         }

@@ -56,7 +56,8 @@ impl Request {
             put_fixed64(out, 7, start_ns);
             put_fields(out, rows, &layout.span, start_ns)
         })?;
-        // An open range includes impossible times, so that the server reports them.
+        // A start time that does not fit into an `i64` is clamped, so that a range without an end includes
+        // the span and the server reports it.
         if options.range.contains(&(start_ns.min(i64::MAX as u64 - 1) as i64)) {
             self.span_count += 1;
         } else {

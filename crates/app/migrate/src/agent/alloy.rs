@@ -1,4 +1,9 @@
-//! Configuration files of Alloy, translated into the keys of the agent.
+//! Translates Alloy's configuration files into the keys of the agent.
+//!
+//! `translate` expands the modules and finds the components that data can reach. It adds each of them to a
+//! `Network`, a graph that is then written as the agent's settings. Helper components, such as `discovery.*`,
+//! are read through the components that refer to them, so they are judged in a second pass. Every block gets
+//! an effect for the report, such as used, not needed or refused.
 
 mod client;
 mod components;

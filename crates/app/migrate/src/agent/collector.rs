@@ -1,4 +1,8 @@
-//! Configuration files of the OpenTelemetry Collector, translated into the keys of the agent.
+//! Translates configuration files of the OpenTelemetry Collector into the keys of the agent.
+//!
+//! `translate_resolved` adds each receiver, processor, connector and exporter that a pipeline uses to a
+//! `Network`, connects them in the order of the pipelines, and writes the network as the agent's settings.
+//! Each key that is read is marked as taken, so that `note_rest` can report all the others.
 
 pub mod exporters;
 mod extensions;

@@ -1,8 +1,9 @@
 //! The known differences between the agent and Promtail, Alloy and the Collector.
 //!
-//! Each one is a row of [`TOPICS`] with a detector. `trefoil check`, the agent's log and the page
-//! `docs/reference/collectors/differences.md` are all made from these rows, so a difference cannot be documented without being reported.
-//! `differences/examples.yaml` has a file that meets it and one that does not, for each of its originals.
+//! Each difference is a row of [`TOPICS`] with a detector. `trefoil check`, the agent's log and the page
+//! `docs/reference/collectors/differences.md` are all made from these rows, so a difference cannot be
+//! documented without being reported. For each difference and each collector that it concerns,
+//! `differences/examples.yaml` has one configuration that triggers it and one that does not.
 
 mod delivery;
 mod metrics;

@@ -72,7 +72,8 @@ fn at(keys: &Keys, path: &str) -> Keys {
     path.split('/').skip(1).fold(keys.clone(), |section, key| section.child(key))
 }
 
-/// Takes `paths`, which are names of one setting in the order of their precedence, and returns the first value.
+/// Takes all `paths`, which are alternative names of one setting in order of precedence, and returns the
+/// first value that is not empty.
 fn first(keys: &Keys, paths: &[&str]) -> Option<Value> {
     let values: Vec<Value> = paths.iter().map(|path| at(keys, path).take_all()).collect();
     values.into_iter().find(|value| !tree::is_empty(value))
@@ -85,7 +86,8 @@ fn first_section(keys: &Keys, paths: &[&str]) -> Option<Keys> {
     sections.into_iter().find(|section| !section.peek().is_null())
 }
 
-/// Sets keys of `target` to the values at their paths in `keys`.
+/// Copies settings into `target`. Each item of `names` is a key of `target`, and the alternative paths in
+/// `keys` that can supply its value.
 fn copy(target: &mut Value, keys: &Keys, names: &[(&str, &[&str])]) {
     for (key, paths) in names {
         if let Some(value) = first(keys, paths) {

@@ -1,7 +1,10 @@
 //! Models the components of another collector as a graph, and writes the equivalent agent settings.
 //!
-//! The default route, from all sources of a signal to all its servers, needs no explicit settings. Other routes are written out with
-//! `processors` and `send_to`.
+//! The translators add components and connect them. `Network::write` then reduces the graph to the routes
+//! that lead to a server, and writes the clients, the sources and the processors, in this order.
+//!
+//! The default route, from all sources of a signal to all its servers, needs no explicit settings. Other
+//! routes are written out with `processors` and `send_to`.
 
 mod routes;
 
@@ -234,7 +237,8 @@ impl Writer<'_> {
         // Without an explicit route, logs would be converted to Loki log lines and lose their resource, scope and value types.
         let to = if next.logs.is_empty() { self.send_to(&next, signals) } else { Some(self.named(&next)) };
         let to = to.map(|to| ("send_to".to_owned(), to));
-        // A pipeline that ends in the exporter debug accepts data, too.
+        // A signal that is connected but reaches no server, as in a pipeline that ends in the exporter
+        // `debug`, is accepted and discarded.
         let is_discarded =
             |signal: &&Signal| next[**signal].is_empty() && !self.parts[name].next[**signal].is_empty();
         let discarded: Vec<&str> = signals.iter().filter(is_discarded).map(|signal| signal.name()).collect();
@@ -304,7 +308,8 @@ impl Writer<'_> {
         named.into()
     }
 
-    /// Adds the steps that sources and other steps name.
+    /// Writes the steps that can be reached from a source as `processors`, in the order in which they were
+    /// added to the network.
     fn write_processors(&mut self) {
         let mut wanted: Vec<String> = self.routes.entered.iter().cloned().collect();
         let mut written = BTreeSet::new();

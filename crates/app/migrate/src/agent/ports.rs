@@ -237,7 +237,9 @@ fn credentials(kind: &str, keys: &Keys) -> Option<Value> {
     }
 }
 
-/// Opens a `port` of the receiver `name`. Ports share a section only if their addresses, routes and all other keys are equal.
+/// Adds a `port` of the receiver `name` to the agent's settings. It joins an existing section only if that
+/// section does not have this kind of port yet, and has the same address, routes and other keys. Otherwise it
+/// gets a new section with a unique name.
 pub fn open(translation: &mut Translation, name: &str, mut port: Section) {
     let shared = |section: &Section| {
         let mut shared = section.clone();

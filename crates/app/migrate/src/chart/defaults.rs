@@ -48,7 +48,9 @@ pub fn complete(translated: &mut TranslatedValues) {
     }
 }
 
-/// Keeps only the effects of the values in `written`, which the user set, and adds notes about defaults that the translation drops.
+/// Removes the effects of the original chart's defaults, except for refusals, so that the report lists only
+/// the values in `written`, which the user set. Adds notes about dropped defaults, about values that the
+/// original chart ignores, and about a different volume size.
 pub fn report(written: &Value, translated: &mut TranslatedValues) {
     let TranslatedValues { chart, values, effects, notes, .. } = translated;
     let defaults = of(*chart);

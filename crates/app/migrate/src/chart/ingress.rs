@@ -175,6 +175,8 @@ fn add_paths<'a>(routes: &[Route<'a>], translated: &mut TranslatedValues) -> Vec
     for route in routes {
         let parts = PATHS.iter().filter(|(of, access, ..)| *of == product && route.access.contains(access));
         let api = parts.flat_map(|(.., start, ends)| ends.split_whitespace().map(move |end| (start, end)));
+        // Returns the narrower of the API path and the route, if they overlap. The route `/loki` and the API
+        // path `/loki/api/v1/push` give `/loki/api/v1/push`.
         let narrower = |path: String| match route.is_exact {
             // Push paths have no subpaths, so a prefix match on them exposes no more than an exact match.
             true => (path == route.path && path.ends_with("/push")).then_some(path),
@@ -196,6 +198,8 @@ fn add_paths<'a>(routes: &[Route<'a>], translated: &mut TranslatedValues) -> Vec
 /// Returns the reason, if any, why the translated Ingress in `values` could expose more than `ingress` or would not work.
 fn obstacle(ingress: &Value, routes: &[Route<'_>], values: &Value) -> Option<&'static str> {
     let lacks = |key: &str| values["ingress"].get(key).is_none();
+    // Whether a route other than `/` is missing from the translated paths. A middleware may then have
+    // rewritten that path.
     let has_subpath = routes
         .iter()
         .any(|route| route.path != "/" && !items(values, "ingress.paths").contains(&route.path.into()));
@@ -217,6 +221,8 @@ fn obstacle(ingress: &Value, routes: &[Route<'_>], values: &Value) -> Option<&'s
     }
 }
 
+/// Enables the translated Ingress, unless there is an `obstacle`. `lost` has the original paths that reach no
+/// part of the API.
 fn decide(place: &str, obstacle: Option<&str>, lost: &[&str], translated: &mut TranslatedValues) {
     let switch = joined(place, "enabled");
     if let Some(obstacle) = obstacle {

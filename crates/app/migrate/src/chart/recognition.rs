@@ -48,7 +48,8 @@ const OWN_KEYS: [(Chart, &str); 6] = [
 const COMMON_VALUES: &str = "replicas replicaCount image resources persistence service serviceAccount serviceMonitor ingress gateway \
                              minio grafana nameOverride fullnameOverride nodeSelector tolerations";
 
-/// The chart that `file` has values for, if its keys leave no doubt.
+/// Returns the chart that `file` has values for, if its keys leave no doubt. The chart must have more than
+/// twice as many of its `OWN_KEYS` in the file as any other chart.
 pub fn chart_of(file: &Value) -> Option<Chart> {
     if let Some(chart) = stacks::chart_of(file) {
         return Some(chart);

@@ -17,7 +17,9 @@ const UNITS: [(&str, f64); 9] = [
     ("T", 1e12),
 ];
 
-/// Gives each request a limit and each limit a request, so that no default of the chart can contradict them.
+/// Makes sure that no default of Trefoil's chart contradicts a translated value. A limit without a request
+/// also becomes the request, and a memory request without a limit removes the default limit. A request above
+/// its limit is rejected.
 pub fn complete(translated: &mut TranslatedValues) {
     for pods in translated.server_pods().into_iter().chain(["agent".to_owned()]) {
         for resource in ["cpu", "memory"] {

@@ -50,8 +50,9 @@ pub fn add(file: &Value, translated: &mut TranslatedValues) {
     ));
 }
 
-/// Mimir's gateway adds a tenant to requests without one, which a Service cannot do. Remote write drops the samples that get a 401,
-/// but retries while an address is unknown.
+/// Removes the aliases for Mimir's gateway. The gateway adds a tenant to requests without one, which a
+/// Service cannot do, so these requests would get a 401. Remote write drops its samples after a 401, but
+/// keeps retrying if the address does not resolve.
 fn leave_out_gateways(prefix: &str, aliases: &mut Map<String, Value>, translated: &mut TranslatedValues) {
     let names = ["gateway", "nginx"].map(|section| format!("{prefix}-{section}"));
     let entries: Vec<_> =

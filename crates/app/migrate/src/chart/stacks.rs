@@ -1,4 +1,9 @@
-//! Translates values for the cluster monitoring charts, kube-prometheus-stack and k8s-monitoring, into values for the agent and the server.
+//! Translates values for the cluster monitoring charts, kube-prometheus-stack and k8s-monitoring, into values
+//! for the agent and the server.
+//!
+//! `prometheus_stack` and `k8s_monitoring` are the entry points. Values that need code, such as selectors,
+//! mounts and Ingresses, are first taken out of a copy of the file. The remaining values are translated with
+//! the table of the chart, and the result is then completed with the settings that depend on several values.
 
 mod alert_names;
 mod limits;
@@ -527,7 +532,7 @@ fn selector_text(selector: &Value) -> Option<String> {
     Some(parts.join(",")).filter(|text| is_known && !text.contains("{{"))
 }
 
-/// Moves the lists of kube-state-metrics such as `pods=[app,team]` from `file` into `own`.
+/// Moves the label and annotation allowlists of kube-state-metrics from `file` into `own`.
 fn take_allowlists(file: &mut Value, own: &mut TranslatedValues) {
     for (key, target) in [("metricLabelsAllowlist", "labels"), ("metricAnnotationsAllowList", "annotations")]
     {
@@ -545,6 +550,8 @@ fn take_allowlists(file: &mut Value, own: &mut TranslatedValues) {
     }
 }
 
+/// Parses allowlist entries into a map, so that `pods=[app,team]` becomes `{"pods": ["app", "team"]}`.
+/// Returns `None` if an entry is malformed.
 fn allowlist(list: &Value) -> Option<Value> {
     let mut kinds = serde_json::Map::new();
     for item in list.as_array()? {
@@ -588,6 +595,8 @@ pub fn k8s_monitoring(file: &Value) -> TranslatedValues {
         COLLECTORS.split_whitespace().map(|place| replaced_pods(place, "controller", reason)).collect();
     remainder::walk(K8S_MONITORING, &rows, &file, &mut translated);
     translated.notes.push(STORES_ALL.to_owned());
+    // A value that filters or changes the data of an enabled feature is rejected instead of ignored. Paths
+    // below `podLogs` get back the section name that the file uses.
     for (path, effect) in &mut translated.effects {
         let feature = path.split('.').next().unwrap_or(path);
         let is_off = at(&file, &format!("{feature}.enabled")).is_some_and(tree::is_off);
@@ -619,6 +628,7 @@ fn select_annotated_pods(file: &Value, translated: &mut TranslatedValues) {
         name.replace(|c: char| !c.is_ascii_alphanumeric(), "_")
     );
     let is_required = tree::text(file, "podLogs.discoveryMethod") == Some("annotation");
+    // The empty alternative also drops the pods that lack the annotation.
     let regex = if is_required { "false|no|skip|" } else { "false|no|skip" };
     translated.append(
         "agent.logs.relabelConfigs",

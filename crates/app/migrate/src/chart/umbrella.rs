@@ -31,8 +31,9 @@ pub fn parts(file: &Value) -> Vec<Part> {
     let part = |(name, usual): (&'static str, Chart)| {
         let mut values = file.get(name).filter(|values| values.is_object())?.clone();
         let is_chart_name = name.contains('-');
-        // The charts themselves have a key with the name of their product, but these keys are not below it.
-        // In loki-stack, that key has `enabled`, too.
+        // A key such as `loki` can be a subchart, or just a section in the values of Loki's own chart. It is
+        // a subchart if it holds keys that belong at the top level of a chart: pods, `deploymentMode`, or the
+        // same key again. `enabled` alone is not enough, because the `loki` section of loki-stack has it too.
         let has = |key: &str| values.get(key).is_some();
         let is_own_section =
             Chart::of(file).is_some_and(|chart| chart != Chart::Mimir && chart.product() == usual.product());

@@ -96,6 +96,7 @@ fn refuse_unknown_volumes(translated: &mut TranslatedValues, pods: &str) {
     let volumes = [common, items(&values, &joined(pods, "extraVolumes"))].concat();
     for list in CONTAINERS.into_iter().chain(["extraVolumeMounts"]) {
         let place = joined(pods, list);
+        // The suffix matches both `volumeMounts` and `extraVolumeMounts`.
         let is_mount = |path: &str| path.ends_with("olumeMounts.name");
         for (_, name) in texts(&values, &place).into_iter().filter(|(path, _)| is_mount(path)) {
             if volumes.iter().all(|volume| volume["name"] != name) {
@@ -108,6 +109,7 @@ fn refuse_unknown_volumes(translated: &mut TranslatedValues, pods: &str) {
     }
 }
 
+/// Adds the prefix `extra-` to the volumes whose names Trefoil's chart uses itself, and to their mounts.
 fn rename_own_names(values: &mut Value, pods: &str) {
     let rename = |list: Option<&mut Value>| {
         for item in list.and_then(Value::as_array_mut).into_iter().flatten() {

@@ -22,7 +22,8 @@ pub struct Image {
     pub port: u16,
 }
 
-/// The official images. The new server gets the HTTP port of the first image that the project uses, because agents push to these ports.
+/// The official images. The new server gets the HTTP port of the first image in this list that the project
+/// uses, because agents push to these ports.
 pub const IMAGES: [Image; 5] = [
     Image {
         product: Product::Loki,

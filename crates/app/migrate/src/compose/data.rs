@@ -29,7 +29,11 @@ const LOCAL_STORES: [&str; 4] = [
     "storage_config.object_store.filesystem",
 ];
 
-/// Preserves the retention of each signal. One switch enables the periods of all signals, including periods that Loki did not apply.
+/// Preserves the retention of each signal.
+///
+/// In the new server, `compactor.retention_enabled` applies to all signals. If another service turns it on
+/// while Loki had it off, Loki's unused retention periods would start to delete logs. They are therefore
+/// dropped, or rejected if they are in the runtime file.
 pub fn keep_retention(sources: &mut [Source], notes: &mut Notes) {
     keep_metrics_as_long_as_mimir(sources, notes);
     if !sources.iter().any(|source| tree::is_true(&source.settings, ENABLED)) {

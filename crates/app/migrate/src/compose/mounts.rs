@@ -109,7 +109,11 @@ impl Mounts {
         Some(normalized(&host.join(normalized(path).strip_prefix(&mount.target).ok()?)))
     }
 
-    /// The files of this host that match `pattern` in the container.
+    /// Returns the files on this host that match the glob `pattern`, which is a path in the container.
+    ///
+    /// They can come from the mount that contains the fixed prefix of the pattern, or from mounts below that
+    /// prefix. For `/etc/rules/*.yml`, these could be a directory mounted at `/etc`, and a single file
+    /// mounted at `/etc/rules/a.yml`.
     pub fn matching(&self, pattern: &str) -> Vec<PathBuf> {
         let pattern = normalized(Path::new(pattern));
         let is_fixed = |part: &Component<'_>| !part.as_os_str().to_string_lossy().contains(['*', '?', '[']);

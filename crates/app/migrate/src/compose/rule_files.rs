@@ -27,6 +27,7 @@ pub fn files(source: &Source) -> Vec<PathBuf> {
 /// Makes all `sources` use the same key for the rule directory and the same language for ambiguous rules. Returns all rule files on this
 /// host.
 pub fn collect(sources: &mut [Source], notes: &mut Notes) -> Vec<PathBuf> {
+    // `of_logs` is the first ambiguous rule of Loki, and `of_metrics` the first of any other product.
     let (mut all, mut of_logs, mut of_metrics) = (Vec::new(), None, None);
     for source in sources.iter_mut() {
         let files = files(source);

@@ -1,4 +1,9 @@
-//! One replaced service: its configuration file and flags in the keys of Trefoil.
+//! Reads the services that are replaced, and translates their configuration files and flags into Trefoil's
+//! keys.
+//!
+//! For each service, `Reader::read` parses the command line, finds the configuration file through the
+//! container's mounts (`read_file`), translates it with the tables of its product (`translate_file`), and
+//! applies the flags and the product's defaults (`add_flags`).
 
 use super::command::{CommandLine, IMAGES, Image, image_name};
 use super::mounts::{Content, Mounts, normalized};

@@ -1,7 +1,11 @@
 //! Turns a Grafana rule's queries and expressions into one PromQL or LogQL expression.
 //!
-//! In Grafana a series fires if its value is not 0; in Prometheus, if it is in the result. So each part has two translations: its
-//! *value*, and the *condition* that keeps the series which fire.
+//! In Grafana, a series fires if its value is not 0. In Prometheus, it fires if it is in the result at all.
+//! So each part has two translations: `Translator::value` computes the values that Grafana would, and
+//! `Translator::condition` keeps only the series that fire.
+//!
+//! For example, if the query `A` is `up`, the value of `$A > 5` is `up > bool 5`, and its condition is `up >
+//! 5`.
 
 use super::data_query::{DataQuery, Window};
 use super::label_names::{LabelNames, Pairing};
@@ -59,7 +63,8 @@ pub struct Translator<'a> {
     queries: BTreeMap<String, DataQuery>,
     /// Differences from Grafana.
     pub notes: BTreeSet<&'static str>,
-    /// Whether it depends on the data's labels if series are paired as they are in Grafana.
+    /// Whether the labels in the data decide if series are paired as they are in Grafana, so that the
+    /// translation cannot be sure of it.
     pub has_uncertain_pairs: bool,
     /// Whether a threshold has a second value for active alerts, which is not translated.
     pub has_recovery_threshold: bool,
@@ -182,6 +187,8 @@ impl<'a> Translator<'a> {
                 Ok(Operand { text: format!("{function}({})", argument.text), ..argument })
             }
             Math::Binary(left, operator @ ("&&" | "||"), right) => {
+                // Both sides become 0 or 1, so that `&&` is a product and `||` a sum, which is then compared
+                // with 0.
                 let truth = |math: &Math| match math {
                     Math::Binary(_, operator, _) if COMPARISONS.contains(operator) => math.clone(),
                     _ => Math::binary(math.clone(), "!=", Math::Number(0.0)),
@@ -248,6 +255,8 @@ impl<'a> Translator<'a> {
             .ok_or_else(|| Error::invalid(format!("it has no query {name:?}")))
     }
 
+    /// Joins the values of two operands with the PromQL `operator`, and adds the vector matching that pairs
+    /// their series.
     fn binary(&mut self, left: &Math, operator: &str, right: &Math) -> Result<Operand> {
         let (left, right) = (self.value(left)?, self.value(right)?);
         let Pairing { on, keeps_right, .. } = self.pair(&left, &right)?;
@@ -261,6 +270,8 @@ impl<'a> Translator<'a> {
         Ok(Operand { text, shown, ..if keeps_right { right } else { left } })
     }
 
+    /// Decides how the series of two operands are matched. Fails if the operands have different windows or
+    /// incompatible labels.
     fn pair(&mut self, left: &Operand, right: &Operand) -> Result<Pairing> {
         let sides = [&left.labels, &right.labels];
         if left.window != right.window && !sides.contains(&&LabelNames::Constant) {
@@ -394,6 +405,8 @@ fn bounds(evaluator: &Value) -> Result<(Vec<(&'static str, f64)>, &'static str)>
     }
 }
 
+/// Converts a threshold's evaluator into comparisons of `values`. For example, `within_range` with 1 and 5
+/// becomes `$A > 1 && $A < 5`.
 fn comparison(values: &Math, evaluator: &Value) -> Result<Math> {
     let (bounds, join) = bounds(evaluator)?;
     let parts = bounds
@@ -404,6 +417,7 @@ fn comparison(values: &Math, evaluator: &Value) -> Result<Math> {
         .ok_or_else(|| Error::invalid("a threshold is empty"))
 }
 
+/// Returns PromQL that keeps the series of `values` that meet the evaluator of a classic condition.
 fn with_bounds(values: &str, evaluator: &Value) -> Result<String> {
     let (mut bounds, join) = bounds(evaluator)?;
     // Classic conditions accept the ends of a range in either order.

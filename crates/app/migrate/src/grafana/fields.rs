@@ -85,7 +85,8 @@ static CONDITION: Fields = Fields {
 
 static CONTACT_POINT: Fields = Fields {
     values: "orgId name",
-    // The table of each integration names the settings that it does not take.
+    // The settings are taken whole here. The translation of each integration reports those that it does not
+    // use.
     sections: &[("receivers", &plain("type disableResolveMessage settings secureSettings", &[("uid", ID)]))],
     harmless: &[],
 };

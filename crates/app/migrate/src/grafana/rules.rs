@@ -73,7 +73,8 @@ pub fn translate(
     (translated, (1..).zip(settings).map(route).collect())
 }
 
-/// Labels of `rule`. Adds its notification settings to `settings`, unless they are there.
+/// Returns the labels of `rule`. If the rule has its own notification settings, they are added to `settings`
+/// unless they are already there, and the label `grafana_route` gets their position, counted from 1.
 fn labels(rule: &Value, folder: &str, settings: &mut Vec<Value>) -> Map<String, Value> {
     let mut labels = rule["labels"].as_object().cloned().unwrap_or_default();
     if !folder.is_empty() && rule["record"].is_null() {
@@ -89,7 +90,11 @@ fn labels(rule: &Value, folder: &str, settings: &mut Vec<Value>) -> Map<String, 
     labels
 }
 
-/// Returns the translated rule, plus the rules that fire when its queries have no data.
+/// Returns the translated rule, followed by the rules that fire when its queries have no data, one for each
+/// data source.
+///
+/// The latter depend on `noDataState`: there are none for `OK` and `KeepLast`, they keep the rule's name for
+/// `Alerting`, and they are called `DatasourceNoData` otherwise.
 fn rules_of(
     rule: &Value,
     mut labels: Map<String, Value>,
@@ -176,7 +181,8 @@ fn no_data_rule(mut rule: Value, condition: NoData) -> Value {
     rule
 }
 
-/// `rule` with the title and the labels that Grafana's provisioning gives it. Queries and annotations are read as they are.
+/// Returns `rule` with the environment variables in its title and labels expanded, as Grafana's provisioning
+/// does. Queries and annotations stay unchanged.
 fn interpolated(rule: &Value, variables: Variables<'_>) -> Result<Value> {
     let mut rule = rule.clone();
     if let Some(title) = rule.get_mut("title") {

@@ -50,7 +50,11 @@ pub fn interpolate(text: &str, variables: Variables<'_>) -> Result<String> {
     }
 }
 
-/// Translates a template of a rule with this `data`. `$value` has the values of the expression `shown`; the template queries others.
+/// Translates a label or annotation template of a rule whose queries are `data`.
+///
+/// A Prometheus template has only `$value`, which holds the value of the expression `shown`. A reference such
+/// as `$values.B.Value` becomes `$value` if `B` is that expression. Otherwise it becomes a variable such as
+/// `$value0`, which a `LOOKUP` at the start of the template fills by running the query.
 ///
 /// # Errors
 /// A use of `$values` that names no query.

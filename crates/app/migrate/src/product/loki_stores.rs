@@ -54,6 +54,7 @@ pub fn name_unread(file: &Value, schema: &Value, effects: &mut Effects) {
     }
 }
 
+/// Marks every key that `schema` declares as taken, at any depth.
 fn take_declared(keys: &Keys, schema: &Value) {
     for (key, below) in schema.as_object().into_iter().flatten() {
         if crate::tree::is_section(below) {

@@ -20,7 +20,8 @@ const NO_EXPORTER: &str =
 const MAX_QUERY_LENGTH: (&str, KeyEffect) =
     ("limits_config.max_query_length", ignored("it limits only LogQL; max_total_query_length limits PromQL"));
 
-/// Effect of each key. Sections that occur twice in Mimir's files are in both places.
+/// The effect of each key. A store can be configured in `common.storage` or in `blocks_storage`, so its keys
+/// are listed for both.
 pub const KEYS: &Table<'_> = &[
     ("target", used_as("target")),
     ("multitenancy_enabled", used_as("auth_enabled")),
@@ -201,7 +202,8 @@ pub fn complete(original: &Value, translation: &mut Translation) {
     {
         *effect = not_needed("blocks_storage.backend chooses the store");
     }
-    // A file with all defaults has a section for each kind of store.
+    // A file that spells out all defaults has a section for each kind of store, so an unsupported store is
+    // rejected only if no other backend is chosen.
     for (key, effect) in effects.iter_mut().filter(|(_, effect)| *effect == UNSUPPORTED_STORE) {
         if backend.is_some_and(|backend| !key.ends_with(backend)) {
             *effect = not_needed("another backend is chosen");

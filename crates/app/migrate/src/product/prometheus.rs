@@ -135,7 +135,8 @@ pub fn named_file(pattern: &str) -> String {
     }
 }
 
-/// A pattern that matches only the file `name`, if that has no wildcards.
+/// Returns a glob pattern that matches only the file `name`: `rules/node.yml` becomes `rules/[n]ode.yml`.
+/// Returns `None` if `name` already has wildcards, or if its file name does not begin with a letter or digit.
 fn optional_file(name: &str) -> Option<String> {
     let at = name.rfind('/').map_or(0, |at| at + 1);
     let first = name[at..].chars().next().filter(|first| first.is_alphanumeric())?;

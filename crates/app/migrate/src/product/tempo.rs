@@ -22,7 +22,7 @@ const ONE_JOB: KeyEffect = not_needed("queries are not divided into jobs");
 /// Key of the time for which traces are kept.
 const BLOCK_RETENTION: &str = "limits_config.block_retention";
 
-/// Periods for which 0 in `overrides` stands for the value of the compactor or the query frontend.
+/// Limits for which 0 in `overrides` means that the value of the compactor or the query frontend applies.
 const PERIODS_OF_COMPONENTS: [&str; 3] =
     [BLOCK_RETENTION, "limits_config.max_search_duration", "limits_config.max_metrics_duration"];
 

@@ -1,4 +1,5 @@
-//! Sends span metrics to the servers that Tempo's metrics-generator writes to.
+//! Translates the remote write settings of Tempo's metrics-generator, so that span metrics still go to the
+//! same servers.
 
 use crate::effect::{KeyEffect, ignored, not_needed, refused};
 use crate::tree;
@@ -27,7 +28,9 @@ const SEVERAL_TENANTS: KeyEffect = refused(
      query the span metrics in Trefoil",
 );
 
-/// Limits `remote_write`, which would get every sample of the server, to the span metrics with their labels.
+/// Adds relabel rules to `remote_write`, which would otherwise get every sample of the server, so that it
+/// sends only the span metrics and adds Tempo's external labels. Removes `remote_write` if Tempo's generator
+/// is off, and rejects it if there are several tenants.
 pub fn complete(original: &Value, translation: &mut Translation) {
     let Translation { file, effects } = translation;
     let is_on = SWITCHES.iter().any(|key| tree::at(original, key).is_some_and(|value| !tree::is_off(value)));

@@ -17,7 +17,8 @@ pub fn read(wal_directory: &Path) -> DiskTraces {
     } else {
         locks().next().map(|_| OLDEST_VERSION)
     };
-    // Releases with the oldest format truncate the lock files, where later releases list the WAL segments.
+    // Later releases list the WAL segments in the lock files, and releases with the oldest format truncate
+    // these files. Segments without such a list therefore mean that an old release has run last.
     let has_segment = files.iter().any(|file| file.extension().is_some_and(|extension| extension == "wal"));
     let has_inventory = locks().any(|lock| lock.metadata().is_ok_and(|metadata| metadata.len() > 0));
     DiskTraces { version, was_rolled_back: has_segment && !has_inventory }

@@ -253,6 +253,8 @@ impl Cluster for HttpCluster {
         Box::pin(self.forward_to(owners, role, request))
     }
 
+    /// Returns the index of this node among the members with `role`, in the order of their names, and the
+    /// number of these members.
     fn position(&self, role: Role) -> (usize, usize) {
         let (view, own) = (self.members.view(), self.members.own().name.clone());
         // Unfit members are counted too, so that positions do not shift while a member is unfit.

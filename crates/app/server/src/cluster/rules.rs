@@ -1,4 +1,5 @@
-//! Results of rules that other nodes evaluate.
+//! Fetches the results and the file-based rule groups of the rulers on other nodes, and serves those of this
+//! node.
 
 use base::{Error, Lease, Result};
 use bytes::Bytes;

@@ -19,13 +19,14 @@ use std::time::Duration;
 /// Name of the operation. The response says why the node doubts its clock, or is empty if it does not.
 const OPERATION: &str = "confirmed_time";
 
-/// Timeouts of a request for a peer's time, and of a confirmation, which waits for the disk.
+/// Timeouts for asking a peer whether it doubts its clock, and for a confirmation, which waits for the disk.
 const QUESTION_TIMEOUT: Duration = Duration::from_secs(1);
 const CONFIRMATION_TIMEOUT: Duration = Duration::from_secs(10);
 
 #[derive(Serialize, Deserialize)]
 struct Message {
-    /// The time that the operator confirms, Unix nanoseconds; `None` if the request only reads the time.
+    /// The time that the operator confirms, in Unix nanoseconds; `None` if the request only asks whether the
+    /// node doubts its clock.
     confirm_ns: Option<i64>,
 }
 

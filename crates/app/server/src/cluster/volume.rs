@@ -24,6 +24,8 @@ impl WalVolume {
         Self { directory, logs: stores.shared().into_values().map(|store| store.log_files()), stores }
     }
 
+    /// Returns the position that `reach` gives for each of the six logs: for each signal, first its own log
+    /// and then its log of copies.
     fn ends_by(&self, reach: fn(&LogFiles) -> RecordPosition) -> Ends {
         std::array::from_fn(|number| {
             let RecordPosition { segment, sequence } = reach(&self.logs[number / 2][number % 2]);

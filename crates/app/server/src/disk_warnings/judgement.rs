@@ -8,8 +8,9 @@ use store::{Disk, DiskKind};
 const NOTICE_NS: i64 = 7 * DAY_NS;
 /// Space is low if less than 1/N of the disk is usable.
 const LOW_SHARE: u64 = 10;
-/// Lower bound of the threshold for low space on a disk that mostly other programs use, where a tenth of the disk can last for
-/// years. The threshold there is the larger of this size and a tenth of the server's stored and usable bytes.
+/// Lower bound of the threshold for low space on a disk that is mostly used by other programs. A tenth of
+/// such a disk can last for years, so the threshold is the larger of this size and a tenth of the server's
+/// own stored and usable bytes. It never exceeds a tenth of the disk.
 const LOW_BYTES: u64 = 2 << 30;
 /// An active warning raises the time and space thresholds by 1/N, so that flushes and compactions do not make
 /// it flap.

@@ -16,7 +16,8 @@ const MAGIC: &str = "trefoil-last-run";
 /// Entries that show that a server has used a directory. `wal` alone does not, because Prometheus and Loki have one, too.
 const SERVER_ENTRIES: [&str; 5] = [FILE, "confirmed-time", "format-version", "wal/metrics", "bucket"];
 
-/// Files that version 0.1.0 writes at each start. The first file may be configured to be elsewhere.
+/// Files that version 0.1.0 writes at each start. The first one may be missing, because the WAL directory can
+/// be configured to be elsewhere.
 const START_FILES: [&str; 2] = ["wal/metrics/LOCK", "format-version"];
 
 /// How the last server in a directory was configured.

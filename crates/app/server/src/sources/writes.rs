@@ -13,8 +13,9 @@ const FAILING_NS_MIN: i64 = 20 * SECOND_NS;
 /// Time after which failures are forgotten if no further write fails.
 const FORGET_NS: i64 = 2 * MINUTE_NS;
 
-/// A leaky bucket of failed writes. A node that is cut off still stores the streams that it leads, so a
-/// single success must not clear the failure state.
+/// A leaky bucket of failed writes: a failure raises the level by 2, up to 10, and a success lowers it by 1.
+/// A node that is cut off still stores the streams that it leads, so a single success must not clear the
+/// failure state.
 #[derive(Default)]
 pub struct Failures {
     level: u8,
@@ -31,12 +32,15 @@ impl Failures {
         self.level = if has_failed { (self.level + 2).min(10) } else { self.level.saturating_sub(1) };
     }
 
+    /// Whether the failures persist: they have lasted for at least `FAILING_NS_MIN`, and the latest one is
+    /// recent.
     pub fn last(&self, now_ns: i64) -> bool {
         let Range { start, end } = self.time_ns;
         self.level > 0 && end - start >= FAILING_NS_MIN && now_ns - end <= FORGET_NS
     }
 }
 
+/// Wraps a store, and notes in `Failures` whether each write has failed because the store was unavailable.
 pub struct WatchedAppend(pub Arc<dyn Append>, pub Arc<Mutex<Failures>>, pub Clock);
 
 impl Append for WatchedAppend {

@@ -15,8 +15,11 @@ use tenant_state::{Documents, Erasure, StateKind};
 pub type Erasures = BTreeMap<Tenant, Vec<Erasure>>;
 
 pub struct RequestRestore {
+    /// The requests in the state that is restored.
     of_state: DeleteRequests,
+    /// The requests in the backup's newest documents.
     newest: DeleteRequests,
+    /// The requests in the target storage.
     storage: DeleteRequests,
     recorded_ns: Option<i64>,
     dry_run: bool,

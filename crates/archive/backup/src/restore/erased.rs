@@ -1,7 +1,7 @@
 //! Removes from a backup's documents the values that delete requests have erased since. Each function returns `None` if it finds none.
 //!
-//! Values covered by a request that can still be cancelled are kept if their owning service hides them and erases them when the request is
-//! due.
+//! A request that can still be cancelled does not erase values here if the service that owns the document
+//! hides them itself, and erases them when the request is due.
 
 use alertmanager::tenant::Acknowledgement;
 use anyhow::Result;

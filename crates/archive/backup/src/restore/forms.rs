@@ -21,7 +21,7 @@ pub type Erase = fn(&str, &[u8], &[Erasure]) -> Result<Option<Vec<u8>>>;
 /// Describes how to merge one kind of document.
 #[derive(Clone, Copy)]
 pub struct Form {
-    /// The name of one record in messages, or of the whole document if it is bookkeeping.
+    /// The name of one record in messages. If `is_bookkeeping` is set, it names the whole document.
     pub noun: &'static str,
     pub layout: Layout,
     pub step: Step,
@@ -70,8 +70,9 @@ pub enum Lifetime {
     Unlimited,
     /// The record counts as deleted from the time that this function finds, in Unix nanoseconds.
     Until(fn(&Value) -> Option<i64>),
-    /// Revoking either removes the record or marks it, and this function detects the mark. Therefore only revoked records are added to an
-    /// existing document.
+    /// The record lives until it is revoked. Revoking either removes the record or marks it, and this
+    /// function detects the mark. A record that an existing document lacks may thus have been revoked, so
+    /// only revoked records are added to such a document.
     UntilRevoked(fn(&Value) -> bool),
 }
 

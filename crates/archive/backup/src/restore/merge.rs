@@ -1,5 +1,10 @@
-//! The merge algorithm shared by all document kinds. Records from the backup are merged into the storage's records by key, and no stored
-//! record is removed.
+//! The merge algorithm shared by all document kinds. Records from the backup are merged into the storage's
+//! records by key, and no stored record is removed.
+//!
+//! In this file, `present` is the storage's version and `saved` is the backup's. `Merge::apply` passes each
+//! saved record to `decide_present` or `decide_missing`, where `None` means that there is nothing to write or
+//! report. A missing record keeps its place: merging the saved `a, b, c` into the present `a, c, d` gives `a,
+//! b, c, d`.
 
 use super::Outcome;
 use super::forms::{Form, Lifetime, Order, Winner};
@@ -78,7 +83,8 @@ impl Merge<'_> {
         if let Lifetime::UntilRevoked(is_revoked) = self.form.lifetime {
             return (is_revoked(&saved) && !is_revoked(&present)).then_some(Outcome::Revoked);
         }
-        // Deleting a silence ends it.
+        // A record that has ended counts as deleted, as a deleted silence does, so the backup's version is
+        // added again.
         if self.has_ended(&present) {
             return Some(Outcome::Added);
         }

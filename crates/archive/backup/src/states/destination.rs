@@ -231,8 +231,8 @@ impl Destination {
         Ok(None)
     }
 
-    /// Returns the newest state that is a copy of a storage or, without one, the newest state that was made from content found in
-    /// the folder.
+    /// Returns the newest state that was backed up from a storage. If there is none, returns the newest state
+    /// that was made from content already found in the folder.
     pub(super) async fn newest(&self) -> Result<Option<(StateId, Record)>> {
         match self.find(|record| !record.is_found).await? {
             Some(copy) => Ok(Some(copy)),
@@ -283,7 +283,8 @@ impl BucketStates {
     /// Deletes the folders without a record, and returns the number of the next state. The caller holds the lock.
     pub async fn clean(&self) -> Result<StateId> {
         let (states, remains) = self.numbered_folders().await?;
-        // A dead process may still have a put of the last folder in flight.
+        // Folders without a record count too, because a dead process may still have an upload to the last of
+        // them in flight.
         let next = states.iter().chain(&remains).max().map_or(1, |last| last.saturating_add(1));
         for id in remains {
             self.remove(id).await?;

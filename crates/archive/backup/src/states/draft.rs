@@ -1,4 +1,5 @@
-//! A state that is being made. It begins with the documents of an earlier one, and becomes visible as a whole.
+//! A backup state that is being written. It begins with the documents of an earlier state, and becomes
+//! visible atomically when `Draft::finish` commits it.
 
 use super::destination::{BucketStates, Destination, Place};
 use super::documents;
@@ -11,7 +12,7 @@ use std::path::PathBuf;
 
 pub struct Draft {
     pub documents: Bucket,
-    /// The objects of documents with which it has begun.
+    /// The names of the document objects that the draft began with.
     pub first_objects: Vec<String>,
     place: DraftPlace,
 }

@@ -5,7 +5,8 @@
 //! hold:  every 10 s, add an object with a new name, and delete the last one
 //! ```
 //!
-//! An object that keeps its name for too long belongs to a process that has died. So no clocks are compared, and the store needs no
+//! A lock object that a waiting process sees under the same name for `EXPIRY` belongs to a process that has
+//! died. The waiting process measures that time itself, so no clocks are compared, and the store needs no
 //! conditional puts.
 
 use anyhow::{Context as _, Result, bail};
@@ -107,7 +108,7 @@ impl<'a> Lease<'a> {
         Ok(self.locks.delete(&last).await?)
     }
 
-    /// The work may have ended during a renewal, so there can be two objects.
+    /// Deletes all lock objects of this holder. There can be two, if the work ended during a renewal.
     async fn release(&self) -> Result<()> {
         for object in self.locks.list("").await? {
             if object.name.starts_with(&self.owner) {

@@ -68,6 +68,7 @@ async fn remove_old_states(destination: &Destination, keep: Keep) -> Result<Prun
     Ok(pruned)
 }
 
+/// Returns the states that `keep` does not cover, oldest first.
 async fn old_states(destination: &Destination, keep: Keep) -> Result<Vec<StateId>> {
     let (mut ids, Keep::States(count) | Keep::Complete(count)) = (destination.ids().await?, keep);
     let mut kept = 0;

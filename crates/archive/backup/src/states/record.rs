@@ -9,8 +9,8 @@ use store::block::BlockMeta;
 
 const MAGIC: &str = "trefoil backup state";
 
-/// Lists the blocks of a backup state. It always covers all tenants: a single-tenant run inherits the other tenants' blocks from the
-/// previous state.
+/// The list of blocks in a backup state. It always covers all tenants: a single-tenant run inherits the other
+/// tenants' blocks from the previous state.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Record {
     /// Time before the run listed the blocks, in Unix nanoseconds.
@@ -105,7 +105,8 @@ impl Record {
         self.earlier.get(tenant).copied().unwrap_or((!self.is_found).then_some(self.created_ns))
     }
 
-    /// Whether it has the same blocks as `other`, and from the same origin.
+    /// Whether both records have the same blocks, installation and host files. Blocks that were found in the
+    /// folder differ from the same blocks copied from the storage.
     pub fn has_content_of(&self, other: &Self) -> bool {
         let has_origin = |meta: &BlockMeta| {
             self.listed_ns(&meta.tenant).is_some() == other.listed_ns(&meta.tenant).is_some()

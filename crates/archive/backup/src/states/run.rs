@@ -109,8 +109,9 @@ struct CopiedData {
 /// and the total bytes of each signal.
 ///
 /// # Errors
-/// Errors of the storage and the destination, after which the states are as before or have the whole new one. A tenant without blocks,
-/// and an empty storage if the backup has blocks.
+/// Fails on an error of the storage or the destination. The backup is then either unchanged or has the whole
+/// new state. Also fails if the chosen tenant has no blocks, or if the storage is empty while the backup has
+/// blocks.
 pub fn back_up<'a>(
     storage: &'a Bucket,
     destination: &'a Destination,
@@ -203,8 +204,9 @@ async fn judge_disks(
     Ok((flushed_ns.filter(|_| is_whole), lost))
 }
 
-/// Saves the bucket in the folder as a state, unless the existing states have all its content, because the run replaces that
-/// bucket.
+/// Saves the bucket at the root of the folder as a state, because `publish` is going to replace it. An
+/// earlier release or a server may have written there. Returns `None` if there is nothing to save, because
+/// the bucket is empty or existing states list all its blocks.
 async fn keep_found_content(folder: &Folder, storage: &Bucket) -> Result<Option<StateId>> {
     let (root, listed, ids) = (folder.bucket(&folder.path)?, folder.listed_blocks().await?, folder.ids()?);
     let mut unknown: HashSet<&str> = listed.iter().map(|meta| meta.name.as_str()).collect();
@@ -237,8 +239,9 @@ async fn link_blocks(from: PathBuf, to: PathBuf, blocks: &[BlockMeta]) -> Result
 
 /// Copies the blocks and the documents.
 ///
-/// The blocks take long, so the documents follow them, and then come the few blocks that were written meanwhile. No document is thus
-/// ahead of the blocks, as a finished delete request or the progress of sampling could be.
+/// Copying the blocks takes long, so the order is: blocks, documents, and then the few blocks that were
+/// written meanwhile. The documents are therefore never newer than the blocks. Otherwise a document could
+/// show a delete request or trace sampling as finished while the copied blocks still have the old rows.
 async fn copy(
     storage: &Bucket,
     target: &Bucket,

@@ -27,8 +27,8 @@ const UNRECORDED: &str = "unrecorded";
 const SAMPLING: SamplingMarks =
     SamplingMarks { window_ns: WINDOW_NS, service_label: "resource.service.name", read: read_span };
 
-/// Reads the identity of a span, and the weight that the sampler of stored traces has given it. Weights of other samplers arrive with
-/// the span, so a backup has the same ones.
+/// Reads the ids of a span, and its sampling probability if the sampler of stored traces has set it. Other
+/// samplers are ignored: they set the probability before ingestion, so a backup has the same value.
 fn read_span(body: &[u8]) -> Option<TracedRow> {
     let SpanHead { trace_id, span_id, trace_state, .. } = SpanHead::read(body)?;
     let probability = || SamplingState::read(trace_state).probability().unwrap_or(0.0);
@@ -137,6 +137,7 @@ pub struct State {
     notes: Vec<String>,
     /// Newer data in the folder that the default choice of the state leaves out.
     omissions: Vec<String>,
+    /// Shared locks on the records of this state and of the newest state, which prevent pruning.
     _held: Vec<File>,
 }
 

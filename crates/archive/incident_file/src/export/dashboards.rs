@@ -19,6 +19,7 @@ pub fn choose(
         |dashboard: &Document| words.as_ref().is_none_or(|words| has_word(&dashboard.content, words));
     let mut chosen = HashSet::new();
     for entry in documents.iter().filter(|(one, _)| one.name.starts_with("board/") && is_wanted(one)) {
+        // Add the dashboard and its ancestor folders, and stop at a folder that is already chosen.
         let mut next = Some(entry);
         while let Some((_, folder)) = next.filter(|(one, _)| chosen.insert(one.name.clone())) {
             next = documents.iter().find(|(one, _)| Some(&one.name) == folder.as_ref());

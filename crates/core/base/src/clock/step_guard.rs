@@ -1,4 +1,10 @@
 //! Protects deletion by age, which cannot be undone, from steps of the wall clock.
+//!
+//! A step is a change of the wall clock that the monotonic clock does not share. The guard remembers the
+//! confirmed offset between the two clocks. The confirmed time is the monotonic time plus that offset, but
+//! never later than the wall clock. If the wall clock is set a year ahead, the confirmed time keeps running
+//! as before, until `set` confirms a new offset. If `set` was never called, a step is also accepted after it
+//! has lasted for a day.
 
 use super::{Reading, TOLERANCE_NS};
 use crate::unit::{DAY_NS, MINUTE_NS, SECOND_NS};

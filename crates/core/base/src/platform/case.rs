@@ -11,6 +11,9 @@ use std::path::Path;
 pub fn may_ignore_case(directory: &Path) -> bool {
     let Ok(directory) = directory.canonicalize() else { return true };
     let device = |path: &Path| path.metadata().ok().map(|metadata| metadata.dev());
+    // The check looks up an existing name in a different case. It tries the directory's own name first,
+    // except for a mount point, whose name lies in another file system. Otherwise it tries the directory's
+    // entries.
     let try_name = |path: &Path| Some(exists(&path.with_file_name(swap_case(path.file_name()?.to_str()?)?)));
     let is_mount_point = directory.parent().and_then(device) != device(&directory);
     let by_own_name = if is_mount_point { None } else { try_name(&directory) };

@@ -98,7 +98,7 @@ impl Error {
         }
     }
 
-    /// Sets the place, unless that of a value further down is known.
+    /// Sets the location, unless the error already has the location of a more deeply nested value.
     #[cold]
     pub(super) fn at(mut self, location: Location) -> Self {
         if self.0.location == Location::default() {

@@ -1,4 +1,9 @@
-//! Texts as trees. Only this file uses the parser of YAML: it is large, and is compiled again for every type that it reads.
+//! Parses YAML text into a `Tree`. Only this file calls the YAML parser, because it is large and is compiled
+//! again for every type that it deserializes.
+//!
+//! The parser yields `Node`s with inferred types and source ranges. `tree` converts them, and keeps the
+//! source text of a scalar where inference has changed it, as for `1.10` or `no`. `scalars` instead lists the
+//! scalars with their byte ranges.
 
 use super::error::Error;
 use super::tree::{Kind, Location, Tree};
@@ -10,7 +15,8 @@ use std::borrow::Cow;
 use std::fmt;
 use std::ops::Range;
 
-/// Limits on the bytes that [`document`] parses in all, and on its attempts. Each use of [`with_base64_map`] parses the whole text again.
+/// Limits on the retries of [`document`]: the total bytes parsed, and the number of retries. Each use of
+/// [`with_base64_map`] parses the whole text again.
 const PARSED_BYTES_MAX: usize = 64 << 20;
 const ATTEMPTS_MAX: usize = 100;
 
@@ -54,7 +60,7 @@ pub fn documents(text: &str) -> Result<Vec<Tree>, Error> {
     Ok(roots.into_iter().map(|root| tree(root, text)).collect())
 }
 
-/// The value that YAML takes `text` for if it has no quotation marks.
+/// Returns the value that YAML infers for `text` written without quotes.
 pub(super) fn infer(text: &str) -> Option<Kind> {
     Some(tree(root(text, DuplicateKeyPolicy::Error).ok()?, text).kind)
 }
@@ -64,7 +70,7 @@ pub(super) fn float(text: &str) -> Option<f64> {
     serde_saphyr::from_str(text).ok()
 }
 
-/// The places that the parser reports do not count the mark.
+/// Removes the byte order mark, because the offsets that the parser reports do not count it.
 fn without_byte_order_mark(text: &str) -> &str {
     base::text_file::without_mark(text)
 }
@@ -86,11 +92,12 @@ fn root(text: &str, repeated: DuplicateKeyPolicy) -> Result<Spanned<Node>, serde
 /// A scalar of a document, and its place in the text.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Scalar {
-    /// Its key after the keys above it. An item of a list has the keys of the list.
+    /// The keys from the root down to the scalar. An item of a list has the keys of the list.
     pub keys: Vec<String>,
-    /// Its value, with the type that YAML finds out.
+    /// Its value, with the type that YAML infers.
     pub value: Value,
-    /// Bytes in the text, with quotation marks, or with the `|` before a block. Where an alias stands for the scalar, those of the anchor.
+    /// Its byte range in the text, including quotes, or the `|` before a block. For an alias, this is the
+    /// range of the anchored scalar.
     pub range: Range<usize>,
 }
 
@@ -150,6 +157,8 @@ fn written_range(text: &str, range: Range<usize>) -> Option<Range<usize>> {
 fn start_with_header(text: &str, start: usize) -> usize {
     let before = text[..start].trim_end();
     let line = before.rfind('\n').map_or(0, |end| end + 1);
+    // The content of a block scalar begins on a new line. Its header is at the end of the last non-blank line
+    // before it, apart from a comment.
     if !text[before.len()..start].contains('\n') {
         return start;
     }
@@ -164,7 +173,7 @@ fn byte_range(place: &serde_saphyr::Location) -> Option<Range<usize>> {
     Some(start..start + usize::try_from(span.byte_len()?).ok()?)
 }
 
-/// A part of a document with the types that YAML finds out.
+/// A part of a document with the types that YAML infers.
 enum Node {
     Scalar(Value),
     List(Vec<Spanned<Node>>),

@@ -1,7 +1,11 @@
-//! The one deserializer: it gives the values of a tree the types that are declared for them.
+//! The serde deserializer for a `Tree`. It converts each value to the type that is declared for it.
 //!
-//! Each generic method is compiled again for every type that is read. So it calls as few methods of the visitor as it can, and leaves
-//! all else to functions that are not generic.
+//! Each generic method is compiled again for every type that is read. So it calls as few methods of the
+//! visitor as it can, and leaves everything else to functions that are not generic.
+//!
+//! Null depends on `Tree::is_from_text`. In a tree parsed directly from text, such as a rule file, null is an
+//! empty list or map. In a tree built from a `Value`, such as the settings, a null field is skipped and so
+//! keeps its default.
 
 use super::error::Error;
 use super::parser;
@@ -20,13 +24,14 @@ use std::{fmt, iter, slice};
 
 type Result<T, E = Error> = std::result::Result<T, E>;
 
-/// Numbers without a fraction are whole up to this size. Helm writes a million as `1e+06`.
+/// A float without a fraction is accepted as an integer below this size, 2^53. Helm writes a million as
+/// `1e+06`.
 const WHOLE_MAX: f64 = 9_007_199_254_740_992.0;
 
-/// Name by which [`WithLocation`] asks the reader for a place.
+/// The type name by which [`WithLocation`] asks this deserializer for the line and column.
 const WITH_LOCATION: &str = "$config::yaml::WithLocation";
 
-/// Name by which [`crate::client::ProxyUrl`] asks for its value.
+/// The serde type name by which this deserializer recognises a [`crate::client::ProxyUrl`].
 const PROXY_URL: &str = "$config::ProxyUrl";
 
 impl Tree {
@@ -115,7 +120,7 @@ impl<'a> Reader<'a> {
     }
 
     fn float(self, expected: &dyn Expected) -> Result<f64> {
-        // Tests of rules expect infinite values and NaN. Settings are finite.
+        // Rule test files may expect infinite values and NaN. Settings must be finite.
         if let (Kind::Text(text), true) = (&self.0.kind, self.0.is_from_text()) {
             return parser::float(text).ok_or_else(|| self.mismatch(expected));
         }
@@ -248,6 +253,8 @@ impl<'de> Deserializer<'de> for Reader<'_> {
         if name != WITH_LOCATION {
             return self.deserialize_tuple(length, visitor);
         }
+        // Serde has no way to pass a location, so it travels as the key of a one-entry map, which
+        // `WithLocationVisitor` unpacks.
         let Location { line, column } = self.0.location();
         let place = (u64::from(line) << u32::BITS) | u64::from(column);
         visitor.visit_map(MapDeserializer::new(iter::once((place, self))))

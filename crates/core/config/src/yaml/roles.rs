@@ -1,7 +1,8 @@
 //! The roles that the declared types give to the values of a tree: which are secrets, and which refer to this host.
 //!
-//! The reader notes a role at each value that it gives to such a type, so the functions here need a [`Tree::read`] before them. They
-//! do not depend on the names of keys, or on the type that YAML infers for a value.
+//! The deserializer records a role on each value that it reads as such a type, so call [`Tree::read`] before
+//! the functions here. The roles do not depend on the names of keys, or on the type that YAML infers for a
+//! value.
 
 use super::tree::{Kind, Tree};
 use serde_json::Value;
@@ -24,7 +25,8 @@ pub enum ValueRole {
 }
 
 impl Tree {
-    /// Notes `role`, unless the value has one that protects it better.
+    /// Records `role`, unless the value already has a more protective one. The variants of `ValueRole` are in
+    /// ascending order of protection.
     pub(super) fn note(&self, role: ValueRole) {
         self.role.fetch_max(role as u8, Ordering::Relaxed);
     }
@@ -91,7 +93,7 @@ impl Tree {
                 let mut indexes = 0_usize..;
                 items.retain_mut(|item| keeps(format!("[{}]", indexes.next().unwrap_or_default()), item));
             }
-            // A long key is cut, because each place below it repeats it.
+            // Keys are cut to 64 characters, because the path of each value below a key repeats it.
             Kind::Map(entries) => entries
                 .retain_mut(|(key, value)| keeps(format!(".{:.64}", key.text().unwrap_or_default()), value)),
             _ => {}

@@ -1,4 +1,4 @@
-//! The tree between texts and declared types.
+//! The intermediate tree through which YAML text is converted to and from the declared Rust types.
 
 use serde::{Serialize, Serializer};
 use serde_json::Value;
@@ -25,7 +25,8 @@ impl Location {
 #[derive(Debug)]
 pub struct Tree {
     pub(super) kind: Kind,
-    /// The text of a scalar, if its value is written in another way: `1.10`, `no`.
+    /// The source text of a scalar, if it differs from the way JSON writes the inferred value, as for `1.10`
+    /// and `no`.
     pub(super) written: Option<Box<str>>,
     /// Position in the text. For an alias, it is the position of the alias, not of its anchor.
     pub(super) location: Option<Location>,
@@ -71,7 +72,8 @@ impl Tree {
         })
     }
 
-    /// The same values with sorted keys. A scalar is a text if JSON would write its value in another way than it was written.
+    /// Converts the tree to JSON values with sorted keys. A scalar such as `1.10`, which JSON would write
+    /// differently, becomes a string with its source text.
     pub fn to_value(&self) -> Value {
         if let Some(written) = &self.written {
             return Value::from(&**written);
@@ -128,6 +130,7 @@ impl Tree {
         matches!(self.kind, Kind::Null)
     }
 
+    /// Whether the tree was parsed from text, rather than built from a value.
     pub(super) fn is_from_text(&self) -> bool {
         self.location.is_some()
     }

@@ -1,4 +1,4 @@
-//! The one serializer: it makes a tree of a value, with fields in the order of their declaration.
+//! The serde serializer that converts a value to a `Tree`, with fields in the order of their declaration.
 
 use super::error::Error;
 use super::tree::{Kind, Tree};

@@ -210,6 +210,8 @@ impl<'a> Iterator for RowHeaders<'a> {
 #[inline]
 fn put_numbers(out: &mut Vec<u8>, delta: u64, body_len: u64, set: u32) {
     if delta < 1 << 56 && body_len < 1 << 14 && set < 1 << 7 {
+        // Assemble the three varints in one little-endian integer. `body_len` takes one byte, or two if
+        // `is_long`, in which case bit 7 is the continuation bit. `set` takes one byte.
         let (word, word_len) = varint::to_word(delta);
         let is_long = u64::from(body_len >= 1 << 7);
         let body_len = body_len & 0x7f | is_long << 7 | body_len >> 7 << 8;

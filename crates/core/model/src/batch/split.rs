@@ -68,6 +68,8 @@ impl Batch {
         let (mut chunks, mut builder, mut positions) = (Vec::new(), new(), Vec::new());
         let mut bytes = self.header_len;
         for (position, stream) in self.streams().enumerate() {
+            // `is_open` tells whether the current chunk already has rows of this stream, so that its labels
+            // are counted.
             let mut is_open = false;
             for row in stream.rows() {
                 let row_bytes = ROW_BYTES + row.body.len() + row.metadata.bytes().len();

@@ -1,5 +1,10 @@
 //! Translates expressions from Go's syntax (`regexp/syntax` with the flags `Perl`) into the `regex` crate's
 //! syntax.
+//!
+//! `Translator::translate` makes one pass, with a stack of open groups. Each literal, class or closed group
+//! becomes an `Atom`, which remembers the flags in force, and a repetition operator modifies the last atom.
+//! `Group::flush` joins the atoms, and writes a directive such as `(?i)` wherever the flags change. The
+//! parameter `before` is always the rest of the expression from the start of the current token.
 
 use super::class;
 use std::fmt;
@@ -131,6 +136,7 @@ struct Group {
     text: String,
     /// Atoms of the current alternative.
     atoms: Vec<Atom>,
+    /// Largest `Atom::copies` among the atoms that were flushed to `text`.
     copies: u32,
 }
 
@@ -184,6 +190,8 @@ pub fn translate(text: &str, flags: Flags) -> Result<Translation> {
 
 impl<'t> Translator<'t> {
     fn translate(&mut self) -> Result<()> {
+        // `last_repeat` is the expression from the previous token on, if that token was a repetition
+        // operator.
         let mut last_repeat: Option<&'t str> = None;
         while let Some(first) = self.rest.chars().next() {
             let before = self.rest;

@@ -142,6 +142,8 @@ fn put_column(out: &mut Vec<u8>, column: Option<&[u32]>) {
     }
 }
 
+/// Reads a column that `put_column` wrote. Returns `None` if the bytes are damaged, and `Some(None)` if the
+/// column is absent.
 fn take_column(bytes: &mut &[u8]) -> Option<Option<Vec<u32>>> {
     let (is_some, rest) = bytes.split_first()?;
     *bytes = rest;

@@ -1,4 +1,9 @@
 //! Attributes of spans in columns.
+//!
+//! A lookup takes two steps: `sets` maps a row to its attribute set, and each column maps a set to a value.
+//! For example, with `sets` of `[1, 0, 1, 2]`, rows 0 and 2 read position 0 of each column, row 1 has no
+//! attributes, and row 3 reads position 1. Attributes without a column of their own are found in the set's
+//! entry in `rest`.
 
 use super::gather;
 use crate::attribute::TextType;
@@ -89,6 +94,7 @@ impl AttributeColumns {
         Self::new(Arc::default(), labels.map(|label| (label, Arc::default())), Arc::default())
     }
 
+    /// Position of the set of `row` in the columns; `None` if the row has no attributes.
     fn set_index(&self, row: usize) -> Option<usize> {
         (*self.sets.get(row)? as usize).checked_sub(1)
     }

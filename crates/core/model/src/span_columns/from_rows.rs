@@ -41,6 +41,7 @@ struct DictionaryBuilder<'a> {
     numbers: Vec<u32>,
     by_value: HashMap<&'a [u8], u32, foldhash::fast::RandomState>,
     distinct: Vec<&'a [u8]>,
+    /// The last value with its number, which saves the hash lookup when consecutive rows are equal.
     last: Option<(&'a [u8], u32)>,
 }
 
@@ -86,6 +87,9 @@ impl SpanColumns {
             let (span_id, rest) = rest.split_first_chunk::<8>()?;
             let (parent_id, mut rest) = rest.split_first_chunk::<8>()?;
             durations_ns.push(unzigzag(varint::take(&mut rest)?));
+            // The form consists of the kind and status bytes, the name and the status message. Skip over
+            // these to find where the details begin, so that only distinct forms and details have to be
+            // decoded.
             let form = rest;
             let mut rest = form.get(2..)?;
             varint::take_bytes(&mut rest)?;

@@ -63,13 +63,15 @@ impl Profile {
         Some(Self { name: name.to_owned(), keys: found, region, source })
     }
 
-    /// Role of the profile, with the external id that it asks for.
+    /// Returns the ARN of the profile's role and its external ID, which may be empty; `None` if the profile
+    /// has no role.
     pub fn role(&self) -> Option<(String, String)> {
         let external_id = self.keys.get("external_id").cloned().unwrap_or_default();
         Some((self.keys.get("role_arn")?.clone(), external_id))
     }
 
-    /// Credentials in the profile, or in the one that its role names as source. `None` if it has only other keys, such as a region.
+    /// Returns the keys of the source profile, or else those of this profile. `None` if they have only other
+    /// settings, such as a region.
     ///
     /// # Errors
     /// [`base::ErrorKind::Invalid`] for credential sources that are not supported here, such as `credential_process` or SSO.

@@ -75,6 +75,8 @@ impl<'t: 'a, 'a> Executor<'t, '_, 'a> {
         if function.variadic.is_none() && arg_count != fixed {
             return self.fail(&format!("wrong number of args for {name}: want {fixed} got {arg_count}"));
         }
+        // `and` and `or` short-circuit: they return the first argument with this truth value, without
+        // evaluating the rest.
         let decisive = match name {
             "and" => Some(false),
             "or" => Some(true),
@@ -103,6 +105,8 @@ impl<'t: 'a, 'a> Executor<'t, '_, 'a> {
         });
         match result {
             Ok((value, text_bytes)) => {
+                // Charge the size of a resulting list or map as steps, which bounds the memory that variables
+                // can hold.
                 let list_bytes = match (value.underlying(), self.budget) {
                     (Value::List(items), Some(_)) => size_of_val(&**items),
                     _ => 0,

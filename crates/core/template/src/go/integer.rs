@@ -34,6 +34,7 @@ pub fn parse_int(text: &str, base: u32) -> Result<i64> {
     i64::try_from(if negative { -magnitude } else { magnitude }).map_err(out_of_range)
 }
 
+/// Returns the radix that the prefix of `digits` selects, and the digits after the prefix.
 fn prefix(digits: &str) -> (u32, &str) {
     match digits.as_bytes() {
         [b'0', b'x' | b'X', _, ..] => (16, &digits[2..]),

@@ -7,7 +7,8 @@ pub fn quote(text: &str) -> String {
     GoQuoted(text).to_string()
 }
 
-/// Returns the text of a string literal with its quotes: `"…"`, `` `…` `` or `'x'`. `None` if it is malformed.
+/// Decodes a string literal, which is given with its quotes: `"…"`, `` `…` `` or `'x'`. `None` if it is
+/// malformed.
 pub fn unquote(literal: &str) -> Option<String> {
     let mut chars = literal.chars();
     let quote = chars.next()?;

@@ -1,5 +1,10 @@
 //! Scanner that reads a segment record by record and continues after damaged bytes. It holds one record in
 //! memory.
+//!
+//! Every record header begins with the segment's random 8-byte mark. After damage, `next_valid` searches for
+//! the next occurrence of the mark, and `check` tests whether a record starts there: the header's check
+//! value, the sequence number and the payload's checksum must all be right. The bytes in between are reported
+//! as one `Event::Damage`.
 
 use super::{
     HEADER_BYTES, Header, HeaderError, PAYLOAD_MAX_BYTES, RECORD_HEADER_BYTES, RecordHeader,
@@ -218,6 +223,8 @@ impl<S: Source> Scanner<S> {
         })
     }
 
+    /// Whether `header`, found at offset `at`, can belong to this segment. Each earlier record takes at least
+    /// a record header, which bounds the sequence number from above.
     fn is_plausible(&self, header: &RecordHeader, at: u64) -> bool {
         let most = at.saturating_sub(HEADER_BYTES as u64) / RECORD_HEADER_BYTES as u64;
         header.mark == self.mark

@@ -12,8 +12,8 @@ pub type LabelText<'a> = (Cow<'a, str>, Cow<'a, str>);
 /// Maximum number of labels of a series. A lower, configurable limit applies later, at ingestion.
 const LABELS_MAX: usize = 10_000;
 
-/// The labels of `series`, with the name as `__name__`. Bounds of buckets and quantiles are written as in OpenMetrics, whatever the program
-/// writes: `le="1"` becomes `le="1.0"`.
+/// The labels of `series`, with the name as `__name__`. Bucket bounds and quantiles are normalised to the
+/// notation of OpenMetrics: `le="1"` becomes `le="1.0"`.
 ///
 /// # Errors
 /// [`base::ErrorKind::Invalid`] for a text that is not a valid series.

@@ -215,6 +215,7 @@ impl SideFields {
 
 fn write_histogram<'a>(writer: &mut MetricWriter<'a, '_>, bytes: &'a [u8]) -> Result<(), WireError> {
     let fields = histogram_fields(bytes)?;
+    // Float counts, if present, override the integer ones.
     let is_integer = fields.float_count <= 0.0 && fields.float_zero_count <= 0.0;
     let count = if fields.float_count > 0.0 { fields.float_count } else { fields.count as f64 };
     let is_native = !fields.positive.spans.is_empty()
@@ -223,6 +224,8 @@ fn write_histogram<'a>(writer: &mut MetricWriter<'a, '_>, bytes: &'a [u8]) -> Re
         || fields.zero_count > 0
         || fields.float_zero_count > 0.0;
     let has_infinite = fields.classic.last().is_some_and(|(bound, ..)| *bound == f64::INFINITY);
+    // `form` decides what is written. Classic series are the fallback for a histogram without native buckets,
+    // and `Both` adds them to a native histogram only if it has classic buckets.
     let is_native = is_native && writer.form != HistogramForm::Classic;
     let has_classic = !is_native || (writer.form == HistogramForm::Both && !fields.classic.is_empty());
     if is_native {

@@ -22,6 +22,8 @@ impl<'a> Reader<'a> {
         };
         // Stack of the brackets that are currently open. An explicit stack avoids recursion.
         let mut open: Vec<u8> = Vec::new();
+        // Each round reads the start of one value. If that value is complete, it then closes all containers
+        // that end after it.
         loop {
             if !self.skip_start(&mut open)? && self.skip_ends(&mut open)? {
                 return Ok(kind);
@@ -32,8 +34,8 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// Skips a scalar or an empty object or array. Of any other object or array, skips only the part before its first value,
-    /// adds its bracket to `open` and returns true.
+    /// Skips a scalar or an empty object or array, and returns false. For any other object or array, it skips
+    /// only the part before the first value, adds the opening bracket to `open` and returns true.
     fn skip_start(&mut self, open: &mut Vec<u8>) -> Result<bool, WireError> {
         match self.next_token() {
             b'"' => drop(self.raw_string("trySkipString")?),

@@ -42,6 +42,7 @@ impl<'a> Reader<'a> {
         let start = self.at;
         let rest = self.input.get(start..).unwrap_or(&[]);
         let len = memchr::memchr2(b'"', b'\\', rest).unwrap_or(rest.len());
+        // In a stream, check only up to the end of the chunk that holds the opening quote.
         let checked_len = match self.chunk_len {
             0 => len,
             chunk_len => len.min(start.saturating_sub(1) / chunk_len * chunk_len + chunk_len - start),

@@ -149,7 +149,8 @@ fn read_tags(reader: &mut Reader<'_>, budget: &DecodeBudget) -> Result<Attribute
     Ok(tags)
 }
 
-/// Reads a tag. Some clients write values of all types and name the right one in `vType`.
+/// Reads a tag. Some clients fill the value fields of all types, so `vType` selects the one to use. If that
+/// field is missing, the first value present is used.
 fn read_tag(reader: &mut Reader<'_>) -> Result<(String, Value), WireError> {
     let (mut fields, mut key, mut named) = (Fields::default(), String::new(), None);
     // One slot per tag type, indexed by the type's number: string, double, boolean, integer, bytes.

@@ -1,9 +1,12 @@
 //! Decoder for the JSON body of `/loki/api/v1/push`, as in the HTTP API of Loki 3:
 //! `{"streams":[{"stream":{"k":"v"},"values":[["<ns>","<line>",{"k":"v"}]]}]}`.
 //!
-//! Loki decodes in two passes: `jsoniter` finds the end of each stream, then `jsonparser` reads its content. This decoder makes one pass
-//! with the same result. Errors of the first pass end it at once. The error of the second pass, a `ContentError`, is reported at the end of
-//! the stream, since an error of the first pass within the stream comes first.
+//! Loki decodes in two passes: `jsoniter` checks the syntax and finds the end of each stream, then
+//! `jsonparser` reads its content. This decoder makes one pass with the same result. A syntax error, which
+//! Loki finds in its first pass, ends the decoding at once. A `ContentError`, which Loki finds in its second
+//! pass, is held until the end of the stream, because a later syntax error in that stream takes precedence.
+//! Functions therefore return nested results: the outer error is a syntax error, and the inner one is a
+//! `ContentError`.
 //!
 //! Three differences are intended. A `ContentError` rejects only its entry or stream, and not the whole push. Its text begins with an
 //! explanation. Escape sequences in the values of structured metadata are decoded, whereas Loki stores them as they are.
@@ -60,6 +63,7 @@ pub fn push(body: &[u8], end_error: Option<WireError>) -> Result<Push<'_>, WireE
 /// Decodes a stream.
 fn stream<'a>(reader: &mut Reader<'a>, streams: &mut StreamsBuilder<'a>) -> Result<(), WireError> {
     let (mut labels, mut invalid_count) = (Ok(LabelPairs::new()), 0);
+    // `error` rejects the whole stream. `entry_error` is the first error that rejects only an entry.
     let (mut error, mut entry_error): (Option<ContentError>, _) = (None, None);
     if reader.peek_token() != b'{' {
         let expected = r#"an object with "stream" and "values""#;
@@ -117,10 +121,10 @@ fn excerpt(text: &[u8]) -> String {
     format!("{}{end}", String::from_utf8_lossy(&text[..text.len().min(QUOTED_BYTES_MAX)]))
 }
 
-/// Labels of a stream, an error of the label parser, or an error of the second pass.
+/// The outer error is a `ContentError` in the labels object. The inner error comes from the label parser.
 type LabelsResult<'a> = Result<Result<LabelPairs<'a>, WireError>, ContentError>;
 
-/// Decodes the labels of a stream. The outermost `Result` holds errors of the first pass.
+/// Decodes the labels of a stream. The outermost `Result` holds JSON syntax errors.
 fn stream_labels<'a>(reader: &mut Reader<'a>) -> Result<LabelsResult<'a>, WireError> {
     let (kind, raw) = reader.raw()?;
     let invalid = |expected, loki_text| ContentError::new("\"stream\"", raw, expected, loki_text);
@@ -197,8 +201,9 @@ fn values<'a>(
 
 /// Decodes an entry `["<ns>","<line>",{…}]`.
 ///
-/// After an invalid item, the next one is decoded in its place, and Loki's text is that of the last error. Only the first error
-/// is explained, because the others follow from it.
+/// An invalid item does not advance the position, so the next item is decoded in its place. The error has
+/// Loki's text for the last invalid item, but explains only the first, because the other errors follow from
+/// it.
 fn entry<'a>(
     reader: &mut Reader<'a>,
     builder: &mut PushBuilder<'a>,

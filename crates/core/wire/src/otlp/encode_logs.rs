@@ -4,7 +4,7 @@ use crate::protobuf::{put_bytes, put_message, put_varint};
 use model::log_fields::LEVEL_LABELS;
 use model::{LabelsRef, RowRef, varint};
 
-/// First of the four severity numbers of each level.
+/// Prefixes of level names, each with its OTLP severity number. `warn` also matches `warning`.
 const SEVERITIES: [(&str, u64); 9] = [
     ("trace", 1),
     ("debug", 5),

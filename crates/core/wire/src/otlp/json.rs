@@ -166,7 +166,8 @@ fn record_id<'a, const LEN: usize>(
     Ok(id.unwrap_or([0; LEN]))
 }
 
-/// Decodes a number, which may be in quotes. `operation` is the function of the collector that would report an error.
+/// Decodes a number, which may be in quotes. `operation` is the function of the collector that would report
+/// an error. It must begin with `Read`, as in `ReadInt64`, because the rest names the type in the error text.
 pub(super) fn number<T: FromStr>(reader: &mut Reader<'_>, operation: &str) -> Result<T, WireError> {
     let text = match reader.peek_token() {
         b'"' => reader.string()?,
@@ -192,6 +193,7 @@ pub(super) fn severity(reader: &mut Reader<'_>) -> Result<i32, WireError> {
     if short == "UNSPECIFIED" {
         return Ok(0);
     }
+    // Each level has four numbers, counted from 1: `WARN` is 13, and `WARN2` is 14.
     let (word, step) = match short.strip_suffix(['2', '3', '4']) {
         Some(word) => (word, i32::from(short.as_bytes()[word.len()] - b'0')),
         None => (short, 1),

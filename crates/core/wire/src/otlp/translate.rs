@@ -101,8 +101,8 @@ fn to_label<'a>(name: &[u8], value: Cow<'a, [u8]>) -> (Cow<'a, str>, Cow<'a, str
 }
 
 /// Appends an attribute as pairs of text to `out`. A map becomes one pair for each value, named by joining
-/// the map's name and the key with `_`: the key `method` in the map `http` becomes `http_method`. Joined
-/// names are normalized here; others are normalized by admission.
+/// the map's name and the key with `_`: the key `method` in the map `http` becomes `http_method`. Only the
+/// map's name is normalised here. Other names are normalised later.
 fn flatten<'a>(
     key: Cow<'a, [u8]>,
     value: AnyValue<'a>,

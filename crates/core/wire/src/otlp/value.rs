@@ -39,8 +39,9 @@ pub struct KeyValue<'a> {
 }
 
 impl<'a> AnyValue<'a> {
-    /// Converts the value to text as the OpenTelemetry collector does, whose library Loki uses: a string is unchanged, arrays
-    /// and maps become JSON, bytes become base64, and an empty value becomes an empty text.
+    /// Converts the value to text as the OpenTelemetry collector does, whose library Loki uses: a string is
+    /// unchanged, arrays and maps become JSON, bytes become base64, and an empty value becomes an empty text.
+    /// So does an array or map that contains NaN or infinity.
     pub fn into_text(self) -> Cow<'a, [u8]> {
         if let Self::String(text) = self {
             return text;

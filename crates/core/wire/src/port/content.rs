@@ -87,7 +87,8 @@ fn lacks_lines(message: &[u8], own: &str, other: &str) -> Result<bool, WireError
     Ok(lacks_keys(message, &["streams"])? || (!first_stream_has(own)? && first_stream_has(other)?))
 }
 
-/// The keys of a JSON object.
+/// The result of searching a JSON object for some keys: it has no keys at all, a wanted key, or only other
+/// keys.
 #[derive(PartialEq, Eq)]
 enum Keys {
     None,

@@ -75,6 +75,8 @@ pub fn is_from_other_site(headers: &HeaderMap, host: &str) -> bool {
 
 /// Whether `pattern`, in which `*` stands for any text, covers `text`.
 fn matches(pattern: &str, text: &str) -> bool {
+    // Split the pattern into a prefix, the parts between the first and the last `*`, and a suffix. The middle
+    // parts are matched from left to right, each at its first occurrence.
     let (start, pattern) =
         pattern.split_once('*').map_or((pattern, None), |(start, rest)| (start, Some(rest)));
     let Some(mut text) = text.strip_prefix(start) else { return false };

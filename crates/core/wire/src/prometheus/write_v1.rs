@@ -16,6 +16,9 @@ pub fn decode(body: &[u8], visitor: &mut impl SeriesVisitor) -> Result<(), WireE
     // Reused for all series.
     let (mut buffer, mut group) = (Series::default(), SimpleGroup::default());
     let mut rest = body;
+    // Alternate between the fast path, which reads a group of simple series, and the general decoder. A group
+    // that is not full has stopped at the end of the body or at a field that is not a simple series, so that
+    // field is decoded next.
     loop {
         group.read(&mut rest);
         for (message, simple) in group.series() {

@@ -36,6 +36,7 @@ pub fn reasons(headers: &HeaderMap) -> Vec<String> {
 /// Adds the field `warnings` to `object`, the text of a JSON object, unless there are none.
 pub fn add_warnings(object: &mut Vec<u8>, warnings: &[String]) {
     if !warnings.is_empty() {
+        // Remove the closing brace.
         object.truncate(object.trim_ascii_end().len().saturating_sub(1));
         put_key(object, "warnings");
         put_strings(object, warnings);

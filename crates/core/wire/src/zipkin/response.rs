@@ -8,7 +8,8 @@ use model::attribute::Value;
 use model::span::{Attributes, Event, Origin, Span};
 use model::trace::ScopeSpans;
 
-/// Attributes of a span that stand for an endpoint: its service, its address and its port.
+/// Names of the span attributes that hold an endpoint's service, address and port. The local service has no
+/// such attribute, because it comes from the resource.
 const LOCAL: [&str; 3] = ["", "net.host.ip", "net.host.port"];
 const REMOTE: [&str; 3] = ["peer.service", "net.peer.ip", "net.peer.port"];
 

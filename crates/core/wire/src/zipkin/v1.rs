@@ -73,7 +73,8 @@ impl ZipkinSpan {
         budget.push(&mut self.tags, (key, value))
     }
 
-    /// Takes the times from the annotations if the span has none. Only the side that created the span's id reports them.
+    /// Takes the start and duration from the annotations if the span has no timestamp. Only the side that
+    /// created the span's ID reports a timestamp, so a span without one is marked as shared.
     fn complete(mut self, times: &Times) -> Self {
         self.is_shared = self.start_us == 0;
         if let (0, Some((first, last))) = (self.start_us, times.0) {
@@ -199,6 +200,7 @@ fn thrift_annotation(reader: &mut thrift::Reader<'_>) -> Result<Annotation, Wire
 }
 
 fn thrift_binary_annotation(reader: &mut thrift::Reader<'_>) -> Result<Annotation, WireError> {
+    // The default type, 6, is `STRING`.
     let (mut out, mut fields, mut value, mut value_type) =
         (Annotation::default(), Fields::default(), &[][..], 6);
     while let Some((number, kind)) = reader.next_field(&mut fields)? {

@@ -14,7 +14,8 @@ pub struct Progress {
     by_agent: HashMap<String, Vec<DetailProgress>>,
     /// Ids of the requests that were open at the last report.
     open: Vec<String>,
-    /// Whether the counts of any agent were dropped for lack of space since there were last no open requests.
+    /// Whether an agent's counts were dropped for lack of space. It is reset when a request ends and no
+    /// counts remain.
     pub is_incomplete: bool,
     charge: Charge,
 }
@@ -24,7 +25,8 @@ impl Progress {
         Self { by_agent: HashMap::new(), open: Vec::new(), is_incomplete: false, charge }
     }
 
-    /// Replaces the counts of the agent `name`, unless that would exceed the memory of the tenant or `agents_max`.
+    /// Replaces the counts of the agent `name`. If the new counts would exceed the tenant's memory or
+    /// `agents_max`, the agent is left without counts and `is_incomplete` is set.
     pub fn note(
         &mut self,
         name: &str,

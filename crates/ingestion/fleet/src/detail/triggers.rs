@@ -42,8 +42,8 @@ fn selector_text(matchers: &[Matcher]) -> String {
     LogExpr { matchers, stages: Vec::new() }.to_string()
 }
 
-/// The form in which requests have `selector`; an empty one is `{}`, which selects all streams. This compiles its regular
-/// expressions, so it belongs in [`deletion::deletes::compile_in_turn`].
+/// Normalises `selector` to the form that requests store. An empty selector becomes `{}`, which selects all
+/// streams. This compiles its regular expressions, so call it inside [`deletion::deletes::compile_in_turn`].
 ///
 /// # Errors
 /// [`base::ErrorKind::Invalid`] for a text that is no selector, [`base::ErrorKind::Limit`] for one that takes too much memory.

@@ -58,6 +58,7 @@ fn compile(settings: &[Value]) -> Result<Vec<Pipeline>> {
 
 fn run_stages(stages: &mut [Pipeline], mut entry: Entry) -> Result<Option<Entry>> {
     let bytes_max = STEP_BYTES_MAX + 4 * entry.bytes();
+    // Spending 0 bytes only tests whether the text budget is used up or the job is cancelled.
     for stage in stages.iter_mut().take_while(|_| otel_processors::text_budget::spend(0)) {
         let Some(next) = stage.apply(entry) else { return Ok(None) };
         let bytes = next.bytes() + next.extracted.bytes();

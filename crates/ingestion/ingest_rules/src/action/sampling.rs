@@ -8,7 +8,7 @@ use model::{Labels, RowRef};
 use query_shared::join::trace_id;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
-/// Smallest probability that [`model::SpanWeights`] believes, with a margin for rounding.
+/// Smallest probability that [`model::SpanWeights`] accepts, with a margin for rounding.
 const RATE_MIN: f64 = 0.0001;
 
 /// Makes the choice independent of other samplers. Nodes of different releases must agree, so it never changes.
@@ -45,7 +45,8 @@ pub fn keeps_line(rate: f64, labels: &Labels, row: RowRef<'_>) -> bool {
 pub fn sample_span(rate: f64, context: &RowContext<'_>, row: RowRef<'_>) -> Result<Option<RowChange>> {
     let damaged = || Error::corrupt("a span cannot be read");
     let head = SpanHead::read(row.body).ok_or_else(damaged)?;
-    // An unsampled span was explicitly requested from an agent, so keep it.
+    // Keep the span unchanged if earlier rules have already sampled at this rate or a lower one. Also keep an
+    // unsampled span, because it was explicitly requested from an agent.
     if rate >= context.kept_rate || has_entry(head.trace_state, UNSAMPLED_ENTRY) {
         return Ok(Some(RowChange::default()));
     }
@@ -58,7 +59,8 @@ pub fn sample_span(rate: f64, context: &RowContext<'_>, row: RowRef<'_>) -> Resu
     // probability.
     let weight = || context.weights.of_row(context.labels.as_ref(), &head, row.metadata);
     state.threshold.get_or_insert_with(|| Draw::new(1.0 / weight(), 0.0).threshold);
-    // Earlier rules use the same hash, so this rule chooses only among the positions that they have kept.
+    // Earlier rules use the same hash, so this rule chooses only among the positions that they have kept. For
+    // example, after a rule with the rate 0.5, a rate of 0.1 keeps a fifth of the remaining spans.
     let draw = Draw::new(rate / context.kept_rate, position / context.kept_rate);
     let (mut span, mut body) = (Span::decode_body(row.ts_ns, row.body).ok_or_else(damaged)?, Vec::new());
     span.details.trace_state = state.after(draw).write(head.trace_state);

@@ -1,10 +1,15 @@
 //! Assigns each line a timestamp that no other line with the same content has.
+//!
+//! For example, three equal lines that all request the time `t` get `t`, `t + 1` and `t + 2` nanoseconds.
+//! `Table::grant` remembers each result by the line's ID, so a line that is claimed again gets the same
+//! timestamp. To bound memory, entries are kept in two generations, and `Table::expire` drops the older one.
 
 use super::Claim;
 use base::unit::{MINUTE_NS, SECOND_NS};
 use foldhash::HashMap;
 
-/// Entries in each of the two generations of a lasting table. The four of a process take about 10 MB when they are full.
+/// Entries in each of the two generations of a table that outlives a push. A process has four such
+/// generations, which take about 10 MB when they are full.
 pub const GENERATION_ENTRIES: usize = 50_000;
 
 /// Time after which a generation is replaced. It is short, because pushing a guess at a masked line reveals whether the guess is

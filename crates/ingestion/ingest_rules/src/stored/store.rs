@@ -188,6 +188,8 @@ impl IngestRuleStore {
         self.keep(tenant, list);
     }
 
+    /// Caches `list` if it is newer than the known list, or if it is an intact copy of a version that was
+    /// damaged.
     fn keep(&self, tenant: &Tenant, list: RuleList) {
         let rank = |list: &RuleList| (list.version, list.damage.is_none());
         let mut lists = self.lists.write();

@@ -35,6 +35,8 @@ impl Precision {
         Ok(Self { unit_ns: Some(unit_ns) })
     }
 
+    /// Converts `timestamp` to nanoseconds. Without a known unit, up to 11 digits are seconds, up to 14 are
+    /// milliseconds, up to 17 are microseconds, and more are nanoseconds.
     pub(crate) fn to_ns(self, timestamp: i64) -> Result<i64, &'static str> {
         let unit_ns = self.unit_ns.unwrap_or(match timestamp.unsigned_abs().checked_ilog10() {
             None | Some(..11) => SECOND_NS,

@@ -151,6 +151,8 @@ impl Write {
         self.interner.id(buffer)
     }
 
+    /// Sorts the samples, and keeps only the last one of each series in each millisecond. The point of a
+    /// replaced sample becomes a log line.
     fn keep_last_of_each_millisecond(&mut self) {
         self.samples.sort_by_key(|sample| (sample.series, sample.ts_ns));
         self.samples.dedup_by(|later, kept| {

@@ -13,7 +13,8 @@ use std::time::Duration;
 /// five.
 const OLDER_TIMEOUT: Duration = Duration::from_millis(3500);
 
-/// Gives each of `sums` its recent samples, or else its last ones. The lease is on their memory.
+/// Loads the recent samples of each of `sums`, or its last older samples if it has no recent ones. Returns
+/// the lease on their memory.
 ///
 /// # Errors
 /// The recent samples cannot be read, or the older ones take too long. A retry finds the blocks that were read in the caches.

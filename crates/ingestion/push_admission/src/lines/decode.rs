@@ -73,6 +73,7 @@ fn decode_message(push: &LinePush, message: &[u8]) -> Result<AdmittedLines, Push
         MessageFormat::LokiPlainProto => admit_proto(push, message),
         other => {
             other.check_content(model::Signal::Line, message)?;
+            // The callback runs only for OTLP, so `otlp_repeats` stays `None` for the other formats.
             let mut otlp_repeats = None;
             let decoded = port::lines(other, message, |logs, budget| {
                 // The agent has already given its identical lines distinct timestamps.
@@ -107,7 +108,8 @@ fn truncated_error(push: &LinePush, start: &[u8], error: WireError) -> PushError
 /// stream cache are not even decoded.
 fn admit_proto(push: &LinePush, message: &[u8]) -> Result<AdmittedLines, PushError> {
     push.format.message.check_content(model::Signal::Line, message)?;
-    // The framing of lines takes about as many bytes as their times and lengths in a batch. The rest is for levels.
+    // Estimate the size of the batch. The protobuf framing of a line takes about as many bytes as its time
+    // and lengths in a batch, and the extra quarter is for detected levels.
     let mut admission = LineAdmission::new(push.admission_context(), message.len() + message.len() / 4);
     let (mut invalid, mut has_valid_lines, mut size_check) = (InvalidItems::default(), false, Ok(()));
     loki::proto::each_stream(message, |stream| {

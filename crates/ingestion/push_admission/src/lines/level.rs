@@ -96,8 +96,9 @@ impl LevelDetector {
     ) -> &'s [u8] {
         let hints = own.or_shared(shared);
         let field = hints.field.map(|(_, value)| value);
-        // A word that is no known level is kept, as in Loki. It must not hide an error, though: an attribute such as
-        // `level=gold` belongs to the application.
+        // A word that is not a known level is kept, as in Loki, unless the severity number says that the line
+        // is an error. An attribute such as `level=gold` belongs to the application, and must not hide the
+        // error.
         let is_error = || {
             hints.severity_number.is_some_and(|number| matches!(severity_level(number), "error" | "fatal"))
         };

@@ -61,6 +61,7 @@ impl PolicyRates {
             rest.others.push(position);
         }
         let mut buckets = self.buckets.lock();
+        // Work on copies of the buckets, and write them back only if every policy has enough tokens.
         let mut changed = Vec::new();
         for (name, (limit, totals)) in wanted {
             let key = (batch.tenant().clone(), name.to_owned());

@@ -1,8 +1,10 @@
-//! Pairs of Prometheus servers that scrape the same targets (`accept_ha_samples`). Samples of one replica of each cluster are
-//! stored; when it falls silent, another one takes over.
+//! Deduplicates pairs of Prometheus servers that scrape the same targets (`accept_ha_samples`). Such a pair
+//! is called a cluster here. Only the samples of its elected replica are stored, and if that replica falls
+//! silent, another one takes over.
 //!
-//! The elections are saved, so that a restart changes nothing, and shared with other nodes: [`HaTracker::merge`] takes over those of
-//! others, and [`HaTracker::elections`] are those to share. In a cluster, a node asks its [`Arbiter`] before it elects a replica.
+//! Elections are saved, so that they survive a restart, and are shared with other nodes:
+//! [`HaTracker::elections`] exports them, and [`HaTracker::merge`] imports them. If Trefoil runs on several
+//! nodes, a node asks its [`Arbiter`] before it elects a replica.
 
 use base::unit::{MS_NS, SECOND_NS};
 use hashbrown::HashMap;
@@ -131,7 +133,8 @@ impl HaTracker {
         now_ns.saturating_sub(accepted.received_ns) > self.failover_ns
     }
 
-    /// Whether samples that `replica` of `cluster` sends at `now_ns` are stored.
+    /// Whether samples that `replica` of `cluster` sends at `now_ns` are stored. This also elects `replica`
+    /// if the cluster has no accepted replica, or if that replica is silent.
     pub fn accepts(&self, tenant: &Tenant, cluster: &[u8], replica: &[u8], now_ns: i64) -> bool {
         let is_silent = |accepted: &AcceptedReplica| self.is_silent(accepted, now_ns);
         let mut clusters = self.clusters.lock();
@@ -156,7 +159,8 @@ impl HaTracker {
         true
     }
 
-    /// The time in Unix nanoseconds at which the previously elected replica of `cluster` went silent.
+    /// The time in Unix nanoseconds at which the previously elected replica of `cluster` went silent, or
+    /// `i64::MAX` for an unknown cluster.
     pub fn predecessor_ns(&self, tenant: &Tenant, cluster: &[u8]) -> i64 {
         let clusters = self.clusters.lock();
         clusters.get(&(tenant.clone(), cluster.to_vec())).map_or(i64::MAX, |accepted| accepted.predecessor_ns)

@@ -21,7 +21,8 @@ const BATCH_BYTES_MAX: u64 = 128 << 20;
 const KEPT_BUFFER_BYTES: usize = 2 << 20;
 
 thread_local! {
-    /// Buffer for the messages of remote write. Clearing new memory for each takes half as long as decompressing it.
+    /// Buffer for decompressed remote write messages. Zeroing a new buffer for each message takes half as
+    /// long as decompressing the message.
     static MESSAGE: Cell<Vec<u8>> = const { Cell::new(Vec::new()) };
 }
 
@@ -77,7 +78,7 @@ pub fn decode(
         decode(&mut admission)?;
         return Ok(DecodedSamples::new(admission));
     }
-    // Samples are small, so a request may have no more bytes after decompression than before.
+    // Samples are small, so `max_recv_msg_size` also limits the size after decompression.
     let bytes_max = config.max_recv_msg_size.0.min(config.max_decompressed_size.0);
     let otlp_message = match &push.format.message {
         MessageFormat::RemoteWriteV1 => {

@@ -51,6 +51,8 @@ impl Files {
     }
 
     fn append(&mut self, generation: Generation, frames: &[u8]) -> io::Result<()> {
+        // Leave `None` in `newest` until the write has succeeded, so that a generation gets no more frames
+        // after a failure.
         let (mut file, bytes) = match self.newest.replace((generation, None)) {
             Some((newest, Some(file))) if newest == generation => (file, frames),
             Some((newest, None)) if newest == generation => return Ok(()),

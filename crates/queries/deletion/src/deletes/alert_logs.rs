@@ -50,7 +50,8 @@ pub(super) struct AlertLogRewrite {
     /// Time range of the lines to rewrite: from the first deleted row to the arrival of the request. These lines are written at their own
     /// timestamp, so unlike deleted rows they need not be stored separately from later data.
     range: TimeRange,
-    /// Whether the request is for logs or traces. A quote does not tell its source, so any such request may concern it.
+    /// Whether quotes are removed, which holds for requests for logs or traces. A quote does not record where
+    /// it came from, so any such request may concern it.
     removes_quotes: bool,
     names_own_streams: bool,
 }
@@ -89,6 +90,8 @@ impl AlertLogRewrite {
         if !self.range.contains(row.ts_ns) {
             return None;
         }
+        // A line can contain values derived from the deleted rows only while a rule's window can still reach
+        // back to these rows.
         let may_be_derived = row.ts_ns < self.request.range().end_ns.saturating_add(RULE_WINDOW_MAX_NS);
         let values = if may_be_derived { Values::Named(self.request.values()) } else { Values::None };
         let text = LineRewrite { removes_quotes: self.removes_quotes, values }.apply(row.body);

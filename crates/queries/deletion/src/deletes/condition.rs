@@ -23,7 +23,8 @@ pub const WHOLE_TENANT: &str = r#"{service_name=~".+"} # the whole tenant"#;
 /// Rows of a tenant that match a query.
 #[derive(Clone, Debug)]
 pub struct RowDeletion {
-    /// Copies may differ in the sources that they concern, but choose the same rows in them.
+    /// Clones share the ID. They may apply to different stored data (see `received_until` and `in_backup`),
+    /// but choose the same rows within that data.
     id: DeletionId,
     tenant: Tenant,
     range: TimeRange,
@@ -109,6 +110,8 @@ impl RowDeletion {
             };
             self.matchers.iter().any(is_it)
         };
+        // Every log query gets the `!=` matcher from `no_audit_log`, so an `=` matcher beside it comes from
+        // the user.
         has(MatchOp::Equal) && has(MatchOp::NotEqual)
     }
 

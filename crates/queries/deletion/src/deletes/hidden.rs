@@ -32,7 +32,8 @@ impl VisibleRows {
         Ok(deletions.filter(|deletion| may_share_streams(deletion.matchers(), &query.matchers)).collect())
     }
 
-    /// Distinct texts of the visible streams; `None` if all streams are visible.
+    /// Collects the label names or values that `texts` extracts from the visible streams, sorted and without
+    /// duplicates. Returns `None` if no stream is hidden, so that the store can answer directly.
     async fn texts(
         &self,
         query: &StreamQuery,

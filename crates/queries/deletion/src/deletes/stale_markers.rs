@@ -58,6 +58,7 @@ impl StaleMarkerFilter {
             return Ok(Ack::default());
         }
         let mut ack = self.store.append(batch.without_streams(&dropped)).await?;
+        // Map the positions of rejected streams back to the original batch.
         for rejected in &mut ack.rejected {
             rejected.stream = kept.get(rejected.stream).copied().unwrap_or(rejected.stream);
         }

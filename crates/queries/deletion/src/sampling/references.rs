@@ -85,7 +85,8 @@ impl References<'_> {
     }
 }
 
-/// All whole trace ids in JSON. An id may follow the escape of a line break, which ends with a letter.
+/// Finds all full-length trace IDs in JSON. The text is split at every byte that is not a hexadecimal digit,
+/// and not at word boundaries, because an ID may directly follow the letter of an escaped line break.
 fn in_json(text: &[u8]) -> Vec<TraceId> {
     let words = text.split(|byte| !byte.is_ascii_hexdigit());
     words.filter(|word| word.len() == 2 * size_of::<TraceId>()).filter_map(trace_id::parse).collect()

@@ -1,4 +1,12 @@
-//! Samples the traces of all tenants, window by window.
+//! Samples the traces of all tenants, window by window. For each window that is old enough, `Sampler::sample`
+//! takes three steps:
+//!
+//! - It surveys the spans of the window.
+//! - It collects the traces that must be kept: those that other signals refer to, pinned ones, those with
+//!   spans in the margins, and those that the survey finds special.
+//! - It deletes the other traces, except for a random share (`TraceDeletion`).
+//!
+//! The end of the last sampled window is stored in a document for each tenant.
 
 use crate::sampling::references::References;
 use crate::sampling::survey::{KeptTraces, Survey};
@@ -145,6 +153,7 @@ impl Sampler {
 
     /// Samples `window` unless it is empty or another process has already sampled it. Returns the start of the next window.
     async fn pass_window(&self, tenant: &Tenant, window: TimeRange, limits: &Limits) -> Result<i64> {
+        // The visitor stops at the first span, so the visit completes only if there is none.
         let is_empty = self.visit(tenant, window, |_, _| false).await?;
         if is_empty {
             return Ok(window.end_ns);

@@ -1,4 +1,9 @@
-//! Masks the attributes of spans in columns. The result is built from scratch, so it cannot contain an unchecked value.
+//! Masks the attributes of spans in columns. The result is built from scratch, so it cannot contain an
+//! unchecked value.
+//!
+//! `attribute_columns` normally builds one column for each attribute and type. If all attributes are
+//! requested, and there are too many or one has several types, `attribute_sets` instead masks each distinct
+//! set of attributes as a whole.
 
 use super::spans::label_of;
 use super::{LabelChange, LabelScope, Masker};
@@ -116,6 +121,7 @@ impl Masker {
                 all
             }
         };
+        // Give each selected row its position in the new columns, counted from 1. The other rows keep 0.
         for (row, number) in each_row(rows).zip(1..) {
             if let Some(set) = sets.get_mut(row) {
                 *set = number;

@@ -19,8 +19,9 @@ pub fn is_exact(masker: &Masker, scope: LabelScope, matcher: &Matcher) -> bool {
     if matcher.is_hint() || masker.removes(scope, &name) {
         return false;
     }
-    // Every changed value contains the mask. So if a value has no mask and needs none, no other stored value can appear as this
-    // value.
+    // A value is stable if comparing with it gives the same result before and after masking. Every changed
+    // value contains the mask. So if a value has no mask and needs none, no other stored value can appear as
+    // this value.
     let is_stable = |value: &str| match (value, text_type) {
         ("", TextType::Encoded) => !hides_field(&masker.rules, name.as_bytes()),
         (_, TextType::Encoded) => false,
@@ -75,7 +76,9 @@ impl StreamMatchers {
     }
 }
 
-/// A matcher for the stored values among `candidates` whose masked forms pass `matcher`.
+/// Returns a matcher for the stored values among `candidates` whose masked forms pass `matcher`. Returns
+/// `None` if the selection cannot be narrowed in this way, for example because the attribute is also stored
+/// with another type.
 async fn translate(view: &MaskedStore, candidates: StreamQuery, matcher: Matcher) -> Result<Option<Matcher>> {
     let (masker, budget) = (view.masker(&candidates), candidates.budget.clone());
     let typed = masker.typed_labels(&matcher.name);
@@ -91,6 +94,8 @@ async fn translate(view: &MaskedStore, candidates: StreamQuery, matcher: Matcher
         .await
 }
 
+/// Translates `matcher` to a list of stored `values`, or returns it unchanged if masking changes none of
+/// them. Returns `None` if the list would be too long or would exclude nothing.
 fn for_values(masker: &Masker, matcher: Matcher, values: &[String]) -> Option<Matcher> {
     let visible = |value| masker.visible_value(LabelScope::Stream, &matcher.name, value);
     let values = values.iter().map(String::as_str);
@@ -102,6 +107,7 @@ fn for_values(masker: &Masker, matcher: Matcher, values: &[String]) -> Option<Ma
     let listed = values.filter(|value| matcher.matches(&visible(value)) != passes_missing);
     let listed: Vec<String> = listed.take(LISTED_VALUES_MAX + 1).map(regex::escape).collect();
     match (listed.len(), passes_missing) {
+        // No value passes, and `!~ ".*"` matches no stream.
         (0, false) => Matcher::new(&matcher.name, MatchOp::NotRegex, ".*").ok(),
         (1..=LISTED_VALUES_MAX, false) => Matcher::new(&matcher.name, MatchOp::Regex, &listed.join("|")).ok(),
         (1..=LISTED_VALUES_MAX, true) => {

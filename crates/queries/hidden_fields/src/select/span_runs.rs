@@ -15,7 +15,8 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 pub const JOB_BYTES: u64 = 1 << 20;
 /// Maximum number of texts that are masked inline, without the compute pool.
 const SHORT_JOB_TEXTS: usize = 512;
-/// Estimated number of the attributes of a span, of the texts in its events, and of the labels of a stream.
+/// One rough estimate for three counts: the attributes of a span, the texts in its events, and the labels of
+/// a stream.
 const USUAL_TEXTS: usize = 8;
 /// The stream cache is cleared when it reaches this size.
 const KNOWN_STREAMS_MAX: usize = 10_000;

@@ -16,8 +16,9 @@ pub fn stored_tests(masker: &Masker, field: &TestedField) -> Option<TestedField>
     let (rules, visible_outcome) = (masker.rules.clone(), field.outcome.clone());
     let has_patterns = rules.iter().any(|rule| !rule.patterns.is_empty());
     let outcome = move |value: &str| {
-        // A pattern may begin at the colon in front of a number of JSON, and an escape may be decoded with the text around it.
-        // Members may be hidden by a path that begins outside the value.
+        // Masking the value alone is not enough, because its context in the line matters. A pattern may begin
+        // at the colon before a JSON number, an escape may be decoded together with the text around it, and
+        // the members of an object may be hidden by a path that begins outside the value.
         let may_be_hidden = value.contains(['%', '&'])
             || text::has_members(value.as_bytes())
             || text::mask(&rules, value.as_bytes()).is_some()

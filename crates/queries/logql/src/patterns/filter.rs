@@ -41,6 +41,8 @@ pub fn matching_all(template: &str, lines: Vec<&str>) -> Filter {
 fn rests_after<'t>(literal: &str, rests: &[&'t str], is_first: bool, is_last: bool) -> Option<Vec<&'t str>> {
     let finder = Finder::new(literal);
     let after = |rest: &&'t str| {
+        // The first literal must start the line, and the last one must end it. Elsewhere, a placeholder needs
+        // at least one byte.
         let position = finder.find(rest.as_bytes()).filter(|position| (*position == 0) == is_first)?;
         rest.get(position + literal.len()..).filter(|after| after.is_empty() == is_last)
     };

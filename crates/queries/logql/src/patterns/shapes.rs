@@ -48,7 +48,9 @@ fn first_digit(text: &[u8]) -> Option<usize> {
     const ONES: u64 = u64::MAX / 0xff;
     let (words, rest) = text.as_chunks::<8>();
     for (at, word) in words.iter().enumerate() {
-        // Digits become 0 to 9. The sum sets the upper bit of each greater byte, and carries into no other.
+        // The XOR turns digits into the values 0 to 9. The addition then sets the high bit of every byte
+        // above 9, without a carry into the next byte. So `digits` has the high bit set exactly in the bytes
+        // that were digits.
         let word = u64::from_le_bytes(*word) ^ (ONES * u64::from(b'0'));
         let digits = !(((word & (ONES * 0x7f)) + ONES * (0x80 - 10)) | word) & (ONES * 0x80);
         if digits != 0 {

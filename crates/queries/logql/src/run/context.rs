@@ -86,8 +86,9 @@ impl<'a> QueryContext<'a> {
 
     /// Selections of the lines in `range` that match `matchers` and the pushed-down filters.
     ///
-    /// The result has one selection per tenant, and each label that a pushed-down label filter names doubles
-    /// that number. The selections ask for whole rows, oldest first; callers narrow that down.
+    /// The result has one selection per tenant. Each label that a pushed-down label filter names doubles that
+    /// number, as does each ID search, and a filter on an ID-like field value triples it. The selections ask
+    /// for whole rows, oldest first; callers narrow that down.
     pub fn selections(&self, matchers: &[Matcher], pushdown: &Pushdown, range: TimeRange) -> Vec<Selection> {
         split_by_id(&self.ordered_selections(matchers, pushdown, range))
     }

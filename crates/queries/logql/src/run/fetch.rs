@@ -86,6 +86,9 @@ impl QueryContext<'_> {
         Ok(())
     }
 
+    /// Reads all `selections` concurrently. The loop alternates between fetching runs and waiting for jobs.
+    /// It stops fetching while two jobs per thread are in flight, and for good once the sink needs no more
+    /// rows.
     async fn fetch_all(&self, selections: Vec<Selection>, sink: Arc<impl RunSink>) -> Result<()> {
         let mut fetch = RunFetcher::new(self, &selections, sink);
         let mut runs: SelectAll<_> = futures_util::stream::select_all(self.open(selections));
@@ -231,12 +234,15 @@ impl<'g, 'q, S: RunSink> RunFetcher<'g, 'q, S> {
         result
     }
 
+    /// Adds `first` to `job`, followed by further runs that are ready without waiting, until a job is full
+    /// and has been started. Returns `false` at the end of all selections.
     async fn collect(
         &mut self,
         job: &mut Job,
         first: StoreItem,
         runs: &mut (impl Stream<Item = StoreItem> + Unpin),
     ) -> Result<bool> {
+        // The outer `None` means that nothing is ready, and `Some(None)` that all selections have ended.
         let (mut next, mut has_started_job) = (Some(Some(first)), false);
         while let Some(item) = next.take() {
             match item {

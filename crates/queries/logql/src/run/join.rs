@@ -1,4 +1,10 @@
-//! LogQL's two roles in a join: filtering lines by the result of a joined query, and supplying label values as the joined query.
+//! LogQL's two roles in a join: filtering lines by the result of a joined query, and supplying label values
+//! as the joined query.
+//!
+//! In `{app="a"} | user in logql({app="b"})`, `QueryContext::joined` first evaluates the inner query and
+//! stores its values in the join stage, so that the pipeline can be compiled. The inner query runs through
+//! `LogEngine::line_keys`, whose `LineKeys` sink collects the values. For a join by trace, `has_ids_in_texts`
+//! decides whether the text of the lines must be searched for trace IDs.
 
 use super::check_plan;
 use super::context::QueryContext;
@@ -27,7 +33,8 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 /// Number of lines checked for a trace id in a quick first pass, before all lines are searched.
 const FIRST_LINES: usize = 16;
 
-/// When only a limited number of values is needed, they are first counted after this many lines of a run per needed value.
+/// If only a limited number of values is needed, a long run is split in two, so that reading can stop after
+/// the first part. That part has this many lines for each needed value.
 const FIRST_LINES_PER_VALUE: usize = 4;
 
 /// Whether `log` compares its lines with the values of other queries.
@@ -48,8 +55,8 @@ pub(super) fn assumed(log: &LogExpr) -> Result<LogExpr> {
     Ok(log)
 }
 
-/// The lines of `leaf` in parts that do not overlap, each with its stream matchers. `stages` apply to all
-/// lines.
+/// Splits the lines of `leaf` into disjoint parts, each with its stream matchers and its pipeline. Normally
+/// there is one part, with the given `stages`.
 ///
 /// If a join is the only stage of a count that is left for the engine, the store filters and counts the lines that have the value
 /// as metadata. Only the other lines go through the pipeline.
@@ -65,6 +72,8 @@ pub(super) fn parts(leaf: &Leaf, mut stages: SplitPipeline) -> Result<Vec<(Vec<M
         return Ok(vec![(matchers, stages)]);
     };
     let (name, passes_missing) = (hint.name.clone(), hint.matches_empty());
+    // The general part keeps the join stage, but now reads only the lines that have no value in their
+    // metadata.
     let lacks_value = Matcher::hint(&name, move |values, results| {
         results
             .iter_mut()
@@ -72,6 +81,7 @@ pub(super) fn parts(leaf: &Leaf, mut stages: SplitPipeline) -> Result<Vec<(Vec<M
             .for_each(|(result, value)| *result = value.is_empty() && passes_missing);
     });
     let join = std::mem::replace(hint, lacks_value);
+    // The `decided` part needs no join stage, because the store tests the value in the metadata.
     let mut without_join = leaf.clone();
     without_join.range.log.stages.retain(|stage| !matches!(stage, Stage::Join(_)));
     let mut decided = range_aggregation::compile(&without_join)?;
@@ -110,7 +120,8 @@ impl QueryContext<'_> {
         Ok(Cow::Owned(joined))
     }
 
-    /// The traces of the lines that reach the join `stage`.
+    /// Collects the trace IDs of the lines that reach the join `stage`. Returns `None` if the earlier
+    /// `stages` do not compile.
     async fn tested_traces(
         &self,
         (matchers, stages): (&[Matcher], &[Stage]),
@@ -287,6 +298,7 @@ impl RunSink for LineKeys {
             // Metadata of the last line that had none of the labels.
             let mut without_value = None;
             for at in part {
+                // Rows that share their content give the same value, so only the first one is evaluated.
                 if is_seen.get_mut(rows.content(at)).is_some_and(|is_seen| std::mem::replace(is_seen, true)) {
                     continue;
                 }
@@ -297,6 +309,8 @@ impl RunSink for LineKeys {
                     };
                     let value =
                         self.labels.iter().find_map(|name| sample.labels.get(name).filter(|v| !v.is_empty()));
+                    // A parsed value that is not a trace ID, such as a stack trace in the label `trace`, must
+                    // not hide an ID in the text.
                     let hides_id = |value: &str| {
                         let is_parsed =
                             || labels.iter().chain(row.metadata.iter()).all(|(_, stored)| stored != value);

@@ -127,6 +127,9 @@ impl LineReader<'_> {
         selections
     }
 
+    /// Reads the first `limit` lines of `selections`. It first tries the faster selections from
+    /// `split_by_id`. If these separate lines with the same stream and timestamp, their order is lost, and
+    /// the lines are read again without the split.
     async fn fetch(&self, selections: Vec<Selection>, limit: usize) -> Result<Vec<CandidateLine>> {
         let split = split_by_id(&selections);
         let mut top_lines = Arc::new(TopLines::new(self, limit, split.len() > selections.len())?);

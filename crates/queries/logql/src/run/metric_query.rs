@@ -52,6 +52,8 @@ pub(super) async fn evaluate(
         StepBatches::new(steps, context.attempt.slice_ns, overlap_ns, context.budget.limit_bytes());
     let mut results = BatchResults::new(context.series_limit, context.budget.lease(0)?);
     loop {
+        // In the last attempt, a batch that runs out of memory is retried with fewer steps. An earlier
+        // attempt fails instead, so that the next one can use more memory.
         let may_reduce = context.attempt.is_last && has_room(&context.budget);
         let (series, bytes) = match evaluate_batch(context, &plan, batches.current(), is_instant).await {
             Err(error) if may_reduce && limits::may_lack_memory(&error) && batches.reduce(false) => continue,

@@ -204,6 +204,7 @@ fn remove_unread_formats(
         stage.operator.needed_labels(&mut names);
         !is_format(stage) && (stage.properties.input != Input::Labels || has_error(&names))
     };
+    // No stage after the last reader looks at the text or at errors, so the formats there can be removed.
     let unread = stages.split_off(stages.iter().rposition(is_reader).map_or(0, |at| at + 1));
     stages.extend(unread.into_iter().filter(|stage| !is_format(stage)));
 }
@@ -226,9 +227,10 @@ impl StreamPipeline {
     /// Evaluates the pipeline for all bodies that are `template` with some number, in rows without metadata. Only for pipelines
     /// whose reduction names a number.
     ///
-    /// Two test numbers are enough. No stage of such a pipeline reads the number but `unwrap`, and parsers treat all digits
-    /// alike; patterns and regular expressions might not, but a page offers a template for them only if it has proved that they
-    /// do. So if the label is the number in both tests, it is the number in all bodies.
+    /// Two test numbers are enough. In such a pipeline only `unwrap` reads the number, and the JSON and
+    /// logfmt parsers treat all digits alike. Patterns and regular expressions might not, but a page offers a
+    /// template for them only if it has proved that they do. So if the unwrapped label equals the number in
+    /// both tests, it does so in all bodies.
     pub fn evaluate_template(
         &self,
         scratch: &mut Scratch,

@@ -1,5 +1,10 @@
 //! Range aggregations such as `rate({app="a"}[5m])`, the leaves of a metric plan: from rows to numbers per
 //! step.
+//!
+//! `evaluate` feeds the selected runs to a `RangeAggregator`. Each job runs the pipeline on its rows and
+//! accumulates their samples by series and pane in its own `PartialSeries`, which is then merged into the
+//! shared `MergedSeries`. At the end, `MergedSeries::finish` applies the aggregation function to the window
+//! of each step.
 
 mod partial_series;
 
@@ -178,7 +183,8 @@ pub(super) fn compile(leaf: &Leaf) -> Result<SplitPipeline> {
     };
     let mut stages = compile(leaf.grouping.as_ref())?;
     if let (None, Some(outer)) = (&leaf.grouping, &leaf.outer_grouping) {
-        // A store leaves out fields only of well-formed lines, so the parsers still meet all errors.
+        // Only the reduction uses the outer grouping. A store leaves out fields only from well-formed lines,
+        // so the parsers still meet all errors.
         stages.pipeline.reduce_like(&compile(Some(outer))?.pipeline);
     }
     Ok(stages)

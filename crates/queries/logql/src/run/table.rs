@@ -27,7 +27,8 @@ pub(super) fn columns(table: &TableExpr) -> TableColumns {
     TableColumns { by: table.by.clone(), statistics: table.statistics.iter().map(Statistic::name).collect() }
 }
 
-/// Returns the maximum number of result rows: the value of `| limit`, or else `requested`. 0 means no limit.
+/// Returns the maximum number of result rows: the value of `| limit`, or else `requested`. If that is 0, the
+/// tenant's `max_entries_limit_per_query` applies. A result of 0 means no limit.
 ///
 /// # Errors
 /// [`base::ErrorKind::Limit`] for more than `max_entries_limit_per_query`.
@@ -148,6 +149,8 @@ impl TableSink {
             }
         }
         for at in 0..rows.len() {
+            // The first row with a shared content takes the count of all such rows, and leaves 0 for the
+            // others.
             let count = counts.get_mut(rows.content(at)).map_or(rows.count(at).into(), std::mem::take);
             if count == 0 {
                 continue;

@@ -108,8 +108,9 @@ impl Operators for FilterGrammar<'_, '_> {
     }
 
     fn next_operator(&mut self) -> Result<Option<(Connective, Binding)>> {
-        // Loki's grammar gives these no precedence, so its parser always shifts: they bind the filter before
-        // them first, and take all filters after them.
+        // Loki's grammar gives commas and adjacency no precedence, so its parser always shifts. They take
+        // only the nearest filter on their left, and everything on their right: `a or b, c or d` means `a or
+        // (b and (c or d))`.
         const GREEDY: Binding = Binding { left: u8::MAX, right: 0 };
         Ok(match self.0.peek()? {
             Token::Word(Word::Or) => Some((Connective::Or, Binding::left_associative(1))),

@@ -28,8 +28,8 @@ pub fn operand(parser: &mut Parser<'_>) -> Result<ParsedExpr> {
 /// Grammar of expressions for [`pratt::parse`].
 struct ExprGrammar<'p, 't>(&'p mut Parser<'t>);
 
-/// Placeholder for an expression with a semantic error. It is not a literal, because operators would compute
-/// that.
+/// Placeholder for an expression with a semantic error. It is not a literal, because an operator between two
+/// literals is folded into its result.
 const PLACEHOLDER: MetricExpr = MetricExpr::VectorFn(f64::NAN);
 
 impl ParsedExpr {

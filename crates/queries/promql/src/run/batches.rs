@@ -141,6 +141,8 @@ impl QueryRun<'_> {
             .map_err(Failure::OfResults)
     }
 
+    /// Whether less data at a time may avoid `failure`. This holds for any limit error, unless the limit on
+    /// fetched series is exceeded.
     fn lacks_memory(&self, failure: &Failure) -> bool {
         let (Failure::OfSamples(error) | Failure::OfResults(error)) = failure else { return false };
         error.kind() == ErrorKind::Limit && self.fetcher.series.check().is_ok()

@@ -94,7 +94,7 @@ impl<'a> Evaluator<'a> {
         }
     }
 
-    /// Confines the evaluator of a single selector to the series at `positions` of its scan, in this order.
+    /// Restricts the evaluator of a single selector to the series at `positions` of its scan, in this order.
     #[must_use]
     pub fn only_for(self, positions: &'a [u32]) -> Self {
         Self { positions: Some(positions), ..self }
@@ -188,7 +188,8 @@ impl<'a> Evaluator<'a> {
         Ok(operand)
     }
 
-    /// Like [`Evaluator::eval`], but the result stays reserved as it was computed.
+    /// Like [`Evaluator::eval`], but keeps the reservations that were made during the computation, instead of
+    /// replacing them by the size of the result.
     pub fn eval_expr(&self, expr: &Expr, steps: &Steps) -> Result<Operand> {
         check_cancelled()?;
         if let Some(series) = self.take_leaf(expr)? {

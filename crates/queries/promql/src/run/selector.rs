@@ -275,6 +275,7 @@ impl Evaluator<'_> {
                 };
                 let Some(points): Option<Vec<_>> = points else { continue };
                 self.reserve_bytes(size_of_val(points.as_slice()) as u64)?;
+                // A dummy series lets `drop_names` remove the metric name where that is due.
                 let one = StepSeries {
                     labels: series.labels.clone(),
                     points: vec![(0, Value::Float(0.0))],

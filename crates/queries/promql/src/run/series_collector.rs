@@ -123,7 +123,8 @@ impl SeriesCollector {
         Ok(CollectedSeries { series, samples, label_bytes, lease })
     }
 
-    /// Series are unpacked one after the other, so the memory for the largest one suffices.
+    /// Reserves memory for unpacking samples. Series are unpacked one after the other, so the memory for the
+    /// largest one suffices.
     fn reserve_unpacked(&mut self) -> Result<()> {
         self.lease.grow(self.series.values().map(ReadSamples::unpacked_bytes).max().unwrap_or(0))
     }

@@ -209,7 +209,8 @@ impl Evaluator<'_> {
         }
     }
 
-    /// `add` adds a value to the state of its group, which is `empty` at first. `held_bytes` grows by the memory of the states.
+    /// Streams the operand of `aggregation` into one state for each group and step. A state starts as
+    /// `empty`, and `add` adds a value to it. `held_bytes` grows by the memory of the states.
     fn stream<S: Copy>(
         &self,
         aggregation: &Aggregation,
@@ -226,6 +227,7 @@ impl Evaluator<'_> {
             let (Some((first, _)), Some((last, _))) = (points.first(), points.last()) else { return Ok(()) };
             let position = index.position(labels.as_ref());
             if position == groups.len() {
+                // `labels` is a placeholder until the group's labels are taken from `index` below.
                 let (labels, first_series) = (labels.clone(), labels.clone());
                 groups.push(GroupStates {
                     labels,

@@ -1,4 +1,13 @@
-//! Joins by trace, which follow the tested traces beyond the margin of their time range.
+//! Joins by trace. The joined query reads the outer query's time range plus a margin, but a trace can extend
+//! beyond that. So the traces that reach the join (`TestedTraces`) are followed further, depending on the
+//! kind of the joined query:
+//!
+//! - For spans, `traces_of_spans` evaluates the query on the tested traces.
+//! - For log lines, `add_distant_lines` also reads the times that the unmatched traces cover.
+//! - For tables and metrics, `report_distant_traces` only warns.
+//!
+//! If too many traces reach the join, the tested ones are only a sample, which serves to detect missed
+//! traces.
 
 use super::Stores;
 use base::unit::HOUR_NS;
@@ -63,6 +72,8 @@ impl Stores {
         let readable = near.widened(range.length_ns().max(DISTANCE_NS_MIN));
         let (extents, _lease) = self.extents_of_unmatched(tested, &keys, scope).await?;
         let (mut found, mut unread) = (Vec::new(), Vec::new());
+        // Search before and after the margin. `parts` holds, for each unmatched trace, the time on this side
+        // in which it may have lines.
         for side in Side::both(range, near).iter().filter_map(|side| side.times.intersection(stored)) {
             let part_of =
                 |extent: &TimeRange| join.query.range(extent.intersection(side)?).intersection(side);
@@ -75,6 +86,7 @@ impl Stores {
                 {
                     Ok(lines) => {
                         found.extend(parts.iter().map(|(id, _)| *id).filter(|id| lines.contains_id(*id)));
+                        // Keep only the traces whose part extends beyond what was read.
                         parts.retain(|(_, part)| read.hull(*part) != read);
                     }
                     // The user's own range was within the limits, so its result is returned with a warning.

@@ -99,7 +99,9 @@ impl Stores {
                     (query, outer, Steps { start_ns, end_ns, step_ns }, purpose)
                 }
             };
-            // Only directly joined queries are checked. The ranges of nested joins include margins, which do not count against the limits.
+            // Only directly joined queries are checked. The ranges of nested joins include margins, which do
+            // not count against the limits. `waiting` is a stack whose lowest `direct_count` entries are the
+            // remaining direct joins, so the condition holds if one of these was just popped.
             if waiting.len() < direct_count {
                 direct_count -= 1;
                 check_range(&query, outer, scope.limits).map_err(|error| query.explain(&error))?;
@@ -206,7 +208,8 @@ fn values(language: Language, text: &str, leaves: &[ExplainedLeaf]) -> Result<Ve
     Ok(joined_queries(language, text)?.into_iter().map(|query| JoinedInput::Values(query, range)).collect())
 }
 
-/// Appends `expr` as a tree with one node per line. The prefixes stand before its first line and before the others.
+/// Appends `expr` as a tree with one node per line. `prefix` is written before the line of `expr` itself, and
+/// `inner_prefix` before the lines of its descendants.
 fn draw(expr: &MetricExpr, (prefix, inner_prefix): (&str, &str), lines: &mut Vec<String>) {
     let (text, inner): (String, Vec<&MetricExpr>) = match expr {
         MetricExpr::Paren(paren) => return draw(&paren.expr, (prefix, inner_prefix), lines),

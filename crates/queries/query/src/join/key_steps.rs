@@ -19,7 +19,8 @@ const PART_STEPS: i64 = 1000;
 /// Maximum number of steps of a join: more than a year at [`STEP_NS`].
 const STEPS_MAX: i64 = 2_500_000;
 
-/// Steps within `range`. The last one is its end.
+/// Chooses steps within `range`, counting back from its last nanosecond. The step is the shortest window of
+/// `query`, clamped to between 1 ms and `STEP_NS`.
 ///
 /// # Errors
 /// Syntax errors of `query`; [`base::ErrorKind::Limit`] for too many steps.
@@ -58,7 +59,7 @@ fn shortest_window_ns(query: &JoinedQuery, steps: Steps, scope: &JoinScope<'_>) 
     Ok(windows_ns.into_iter().min().unwrap_or(STEP_NS))
 }
 
-/// Consecutive parts of `steps`.
+/// Splits `steps` into consecutive parts of at most `PART_STEPS` steps.
 pub(super) fn parts(steps: Steps) -> Vec<Steps> {
     let part_ns = PART_STEPS * steps.step_ns;
     let part = |at: i64| {

@@ -61,8 +61,8 @@ impl AccumulatorKind {
 }
 
 impl Accumulator {
-    /// Adds a sample. Fast when panes ascend, except for a few steps back. Partial aggregates count a sample once,
-    /// whatever its `count` is; callers multiply the value where that matters.
+    /// Adds a sample to `pane`. This is fast if panes arrive in ascending or nearly ascending order. Partial
+    /// aggregates ignore the `count` of the sample, so callers multiply the value by it where that matters.
     #[inline]
     pub fn update(&mut self, kind: AccumulatorKind, pane: u64, sample: WeightedSample) {
         match (self, kind) {

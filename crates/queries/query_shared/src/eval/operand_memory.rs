@@ -16,8 +16,10 @@ impl OperandMemory {
         Self(RefCell::new(lease))
     }
 
-    /// Runs `operator`, in which other calls of this method evaluate its operands. Afterwards only the result stays leased. Its
-    /// size comes from `bytes`, and includes the memory of the operator that consumes it; see [`operand_bytes`].
+    /// Runs `operator`, which evaluates its operands through nested calls of this method. Afterwards the
+    /// memory of the operands is released and only the result stays leased. `bytes` returns the amount to
+    /// lease for the result, including the memory of the operator that will consume it; see
+    /// [`operand_bytes`].
     ///
     /// # Errors
     /// The error of `operator`; [`base::ErrorKind::Limit`] if the result does not fit into the memory of the query.

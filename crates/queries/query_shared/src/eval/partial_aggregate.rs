@@ -62,7 +62,7 @@ impl AggregateKind {
         match self {
             Self::Sum => PartialAggregate::Sum(value),
             Self::Mean => PartialAggregate::Mean { sum: value, count: 1.0 },
-            // The variance of an infinite value is NaN: its product with 0 is NaN then, and otherwise 0.
+            // `value * 0.0` is 0 for a finite value and NaN for an infinite one, whose variance must be NaN.
             Self::Moments => {
                 PartialAggregate::Moments { count: 1.0, mean: value, squares: (value * 0.0).abs() }
             }

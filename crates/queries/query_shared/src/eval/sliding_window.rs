@@ -54,6 +54,7 @@ pub fn for_each_window(
         panes[high..window.end].iter().for_each(|(_, aggregate)| merge_into(&mut back, aggregate));
         high = window.end;
         while low < window.start {
+            // `front` is empty, so the panes of `back` move there before the oldest pane is dropped.
             if low == middle {
                 aggregate_suffixes(panes.get(low..high).unwrap_or_default(), &mut front);
                 back = None;

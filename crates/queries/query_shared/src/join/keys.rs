@@ -9,7 +9,8 @@ use model::span::TraceId;
 use std::hash::BuildHasher as _;
 use std::sync::OnceLock;
 
-/// Bytes of a trace id in a list and a hash table that are half full, and in the copy that [`Keys::ids`] makes.
+/// Bytes budgeted for each trace id. They cover its slots in a half-full list and hash table, and the copy
+/// that [`Keys::ids`] makes.
 const ID_BYTES: u64 = 80;
 
 /// Overhead of a string key in bytes: its slot in a half-full hash table, and its heap allocation.
@@ -20,8 +21,9 @@ const LEASE_STEP_BYTES: u64 = 16 << 10;
 
 type Texts = HashSet<Box<str>, foldhash::fast::RandomState>;
 
-/// Set of trace ids. Both sides of a join meet ids roughly in the order of their times, so comparisons go through the list in
-/// order, and only the small table is read at random.
+/// Set of trace ids: a list in insertion order, plus a hash table of positions in that list. Both sides of a
+/// join see ids in roughly chronological order, so lookups read the list almost sequentially, and only the
+/// small table is accessed at random.
 #[derive(Debug, Default)]
 struct Ids {
     list: Vec<TraceId>,

@@ -10,6 +10,8 @@ use std::sync::LazyLock;
 /// joins.
 pub const JOINED_QUERIES_MAX: usize = 8;
 
+/// Matches the start of a join, such as ` not in user_id of logql(`. The groups are `not`, the field before
+/// `of`, and the language.
 static JOIN_START: LazyLock<Option<Regex>> = LazyLock::new(|| {
     Regex::new(r"^\s+(not\s+)?in\s+(?:([A-Za-z0-9_.:/-]+)\s+of\s+)?(logql|promql|traceql)\s*\(").ok()
 });
@@ -79,6 +81,7 @@ impl JoinedQueries {
 /// parenthesis.
 fn query_text(text: &str, language: Language) -> Option<(&str, usize)> {
     let bytes = text.as_bytes();
+    // `end` is the offset after the last byte that is neither white space nor part of a comment.
     let (mut at, mut end, mut depth) = (0, 0, 0usize);
     loop {
         let rest = bytes.get(at..)?;

@@ -1,6 +1,7 @@
 //! Byte sizes in formatted queries.
 
-/// Formats a size with at most two digits and a decimal unit: `0B`, `1.5kB`, `12MB`.
+/// Formats a size with a decimal unit, with one decimal place for kB and larger units if the number is below
+/// 10: `0B`, `1.5kB`, `12MB`, `629MB`.
 pub fn write(bytes: u64) -> String {
     const UNITS: [&str; 7] = ["B", "kB", "MB", "GB", "TB", "PB", "EB"];
     if bytes < 10 {

@@ -218,9 +218,15 @@ impl SpanFetcher<'_> {
 
     /// Reads all spans of the traces `ids`, which have spans in `range`.
     ///
-    /// A lookup of more ids than the key indexes accept would make the store read its whole history. With that many ids, older data is
-    /// searched only for traces that lack a parent span or begin before `range`. The other traces already have their root, where a trace
-    /// begins. For the same reason, unreadable older data is reported only if a trace lacks a parent span.
+    /// With up to `lookups_max` ids, all stored data is searched in one pass. With more ids than the key
+    /// indexes accept, that would make the store read its whole history, so there are two passes:
+    ///
+    /// - Read all spans that start later than an hour before `range`.
+    /// - Search the older data, in chunks of `lookups_max` ids, only for traces that lack a parent span or
+    ///   begin before `range`. The other traces already have their root, which is where a trace begins.
+    ///
+    /// The two passes are also used if the single pass meets unreadable data. Unreadable older data then
+    /// fails the read only if a trace lacks a parent span.
     ///
     /// # Errors
     /// Errors of the store; [`ErrorKind::Limit`] if several traces exceed the memory of the query. A single trace that is too large is
@@ -251,6 +257,8 @@ impl SpanFetcher<'_> {
             let (past, rest) = (TimeRange::new(i64::MIN, border_ns), TimeRange::new(border_ns, i64::MAX));
             self.read_traces(ids, rest, columns, &mut found).await?;
             let (batch, mut older) = (self.batch(ids, found).await?, FoundRuns::default());
+            // `orphaned` traces lack a parent span. `early` traces begin before the given time, and are read
+            // with the tolerant fetcher.
             let (orphaned, early) =
                 batch.traces_with_a_past(ids, if is_few { i64::MAX } else { range.start_ns });
             for (fetcher, ids) in [(self, orphaned), (&tolerant, early)] {
@@ -274,6 +282,8 @@ impl SpanFetcher<'_> {
         self.pool.run_unless_short(is_short, move || TraceBatch::new(&ids, found)).await
     }
 
+    /// Appends the spans that the traces `ids` have in `range` to `found`. If there is only one id, exceeding
+    /// a limit sets `found.partial` instead of failing.
     async fn read_traces(
         &self,
         ids: &[TraceId],

@@ -111,6 +111,8 @@ impl SpanSink for FieldValues {
     }
 
     fn add_run(&self, run: &SpanRun, rows: impl Iterator<Item = usize>, texts: &mut Texts) {
+        // A field that depends only on the origin has the same value in all spans of the run, so one span
+        // suffices.
         let count = if Decisive::of_field(&self.0) == Decisive::Origin { 1 } else { usize::MAX };
         for row in rows.take(count) {
             let spans = [OriginSpan { span: SpanRef::new(&run.spans.columns, row), origin: &run.origin }];

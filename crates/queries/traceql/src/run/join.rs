@@ -1,4 +1,11 @@
-//! TraceQL on both sides of a join: spans that are tested, and spans whose fields are the values to compare with.
+//! TraceQL on both sides of a join.
+//!
+//! As the outer query, a pipeline calls `join` before it reads its spans. This finds the traces that a join
+//! by trace will test (`tested_traces`), evaluates each joined query, and stores the resulting values in the
+//! syntax tree.
+//!
+//! As the joined query, a pipeline supplies trace ids: `trace_keys` returns the matching traces of a time
+//! range, and `matching_traces` checks given traces at any time.
 
 use super::TraceEngine;
 use super::candidates::{Candidates, Pass};
@@ -62,7 +69,8 @@ impl TraceEngine {
             let scope = JoinScope { tenants: fetcher.tenants, limits: fetcher.limits, budget, scan };
             let (joiner, tested) = (self.joins.joiner()?, tested.as_ref().filter(|_| join.query.is_by_trace));
             let mut keys = joiner.keys(join, range, tested, scope.clone()).await?;
-            // Joined spans are looked up for the tested traces alone, but a search also evaluates traces near its range.
+            // The call above returned only those of the tested traces that match. A search also evaluates
+            // traces near its range, so the matches of the whole range are added.
             if join.query.language == Language::TraceQl && tested.is_some_and(|tested| !tested.is_sample) {
                 keys = joiner.keys(join, range, None, scope).await?.with_ids(keys.ids().iter().copied())?;
             }
@@ -156,7 +164,8 @@ impl TraceEngine {
     }
 }
 
-/// The traces of `range` that pass the other conditions of `pipeline`, if it has a join by trace.
+/// Returns the traces of `range` that pass the prefilters of `pipeline`, or `None` if it has no join by
+/// trace. Reading one id more than `TestedTraces::LEN_MAX` shows whether there are too many.
 async fn tested_traces(
     fetcher: &SpanFetcher<'_>,
     pipeline: &mut Pipeline,
@@ -202,6 +211,8 @@ async fn add_matching_traces(
 /// Text of each join of `pipeline`, and whether the store reads only the spans that pass it.
 pub fn explained_joins(pipeline: &Pipeline) -> Result<Vec<(String, bool)>> {
     let no_values = Arc::new(KeysBuilder::new(true, &ByteBudget::unbounded("explanation"))?.build());
+    // Gives only join number `at` a set of values, in a copy of the pipeline. The store applies that join if
+    // every prefilter then has a predicate on trace ids.
     let explain = |at: usize| {
         let (mut pipeline, has_keys) =
             (pipeline.clone(), |one: &Predicate| matches!(one, Predicate::Keys(_)));

@@ -22,11 +22,12 @@ const EXTENT_BYTES: u64 = 64;
 /// For each trace, the time from the start of its first span to the end of its last one.
 pub type Extents = (BTreeMap<TraceId, TimeRange>, Lease);
 
-/// The times before or after the surroundings of a range.
+/// All time on one side of a range, beyond the margin around that range.
 #[derive(Clone, Copy, Debug)]
 pub struct Side {
     pub times: TimeRange,
-    /// The margin between the range and `times`. A span that overlaps both starts before it and runs until its end.
+    /// The gap between the range and `times`. A span that overlaps both the range and `times` covers this
+    /// whole gap.
     margin: TimeRange,
 }
 
@@ -54,7 +55,8 @@ impl TraceEngine {
     }
 }
 
-/// The extents of the spans that pass `prefilter`, start within `starts`, and do not end before [`SpanFetcher::running_at_ns`].
+/// Returns the extent of each trace, counting only spans that pass `prefilter`, start within `starts`, and do
+/// not end before [`SpanFetcher::running_at_ns`].
 async fn extents(fetcher: SpanFetcher<'_>, prefilter: Prefilter, starts: TimeRange) -> Result<Extents> {
     let end_ns_min = fetcher.running_at_ns.unwrap_or(i64::MIN);
     let columns =
@@ -89,6 +91,8 @@ pub(super) fn long_candidates<'a>(
             tolerant.next_spans(&mut later).await?.is_some()
         };
         for side in std::iter::once(past).chain(has_future.then_some(future)) {
+            // First find the traces with a span that covers the whole margin. Then keep those of them that
+            // have a span in `side.times` that passes a prefilter.
             let running = SpanFetcher { running_at_ns: Some(side.margin.end_ns), ..tolerant.clone() };
             let (long, _lease) =
                 extents(running, Prefilter::default(), TimeRange::new(i64::MIN, side.margin.start_ns))

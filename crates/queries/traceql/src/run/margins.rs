@@ -14,7 +14,8 @@ use model::{BoxFuture, Predicate, TimeRange};
 use traceql_syntax::ast::{Field, Intrinsic};
 use traceql_syntax::prefilter::Prefilter;
 
-/// The times between a range and one end of its surroundings.
+/// The time between a range and one end of its surroundings. Both variants hold the range of the search, not
+/// the margin itself.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Margin {
     Before(TimeRange),
@@ -44,14 +45,20 @@ impl Margin {
         })
     }
 
-    /// Returns the `ids` that reach from the margin into the range, or past it. `None` if only their complete traces can tell.
+    /// Returns the `ids` that reach from the margin into the range, or past it. `None` means that this cannot
+    /// be decided without reading the complete traces.
+    ///
+    /// A trace in the margin before the range needs a span that ends at or after the start of the range. A
+    /// trace in the margin after the range needs a span that starts before the end of the range.
     async fn overlapping(
         self,
         fetcher: &SpanFetcher<'_>,
         ids: &[TraceId],
     ) -> Result<Option<HashSet<TraceId>>> {
-        // A lookup of more ids than the key indexes accept would make the store read its whole history. The key indexes also record long
-        // spans.
+        // Each entry of `reads` is a range of start times and an optional `running_at_ns`. A lookup of more
+        // ids than the key indexes accept would make the store read its whole history. The key indexes also
+        // record long spans, so with many ids the past is searched only for spans that are still running at
+        // the start of the range.
         let is_few = ids.len() <= fetcher.lookups_max;
         let (reads, end_min_ns) = match self {
             Self::Before(range) => {

@@ -3,8 +3,9 @@
 //!
 //! Each aggregate of a query, such as `{ … } | rate() by(…)`, is a [`SpanAggregate`]. First the spans of every
 //! aggregate are read and accumulated (`accumulate`). Then operators and second stages are applied to the series
-//! (`expression`). A window is right-closed: at step `t` the spans count that start in `(t - step, t]`. Counts and
-//! rates are 0 at steps without spans, if the series has spans at any step; other functions have no value there.
+//! (`expression`). A window is right-closed: step `t` covers the spans that start in `(t - step, t]`. Counts
+//! and rates are 0 at steps without spans, if the series has spans at any step; other functions have no value
+//! there.
 //!
 //! A sampled span counts as the number of spans for which it stands ([`model::SpanWeights`]).
 //!

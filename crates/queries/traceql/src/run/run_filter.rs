@@ -1,7 +1,12 @@
 //! Conditions on single spans, evaluated for many spans at once.
 //!
-//! Most conditions depend only on what many spans have in common: their service, or their name, kind and status. Such a
-//! condition is evaluated once for each distinct value.
+//! Most conditions depend only on what many spans have in common: their *origin* (resource and
+//! instrumentation scope) or their *form* (name, kind and status). `RunFilter::new` splits a condition at
+//! `&&` and sorts the parts by what they depend on. `RunTester::rows` then applies the cheapest parts first.
+//!
+//! In `{ resource.service.name = "shop" && status = error && duration > 1s && span.user = "a" }`, the service
+//! is tested once per run, the status once per distinct form, and the duration directly on its column. Only
+//! the last part needs the general evaluator for each remaining span.
 
 use super::fetch::SpanRun;
 use super::pipeline::{Items, OriginSpan, Trace, Value};

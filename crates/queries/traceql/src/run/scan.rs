@@ -21,7 +21,7 @@ const MATCH_BYTES: u64 = 96;
 /// Start, trace, id and kind of a span. Client and server of a call may share an id.
 type SpanKey = (i64, TraceId, SpanId, u8);
 
-/// A query for spans whose joins are evaluated.
+/// A span query whose joins have already been evaluated.
 pub struct SpanScan {
     engine: TraceEngine,
     pipeline: Arc<Pipeline>,
@@ -72,7 +72,8 @@ impl TraceEngine {
         })
     }
 
-    /// Returns the traces that have a span in `range` in a stream with `matchers`, and a time range in which all their spans start.
+    /// Returns the traces that have a span in `range` in a stream that passes `matchers`. Also returns
+    /// `range`, extended to include the start of every span of these traces.
     ///
     /// # Errors
     /// Errors of the store; [`ErrorKind::Limit`] beyond the memory of the query.

@@ -1,4 +1,12 @@
 //! Search for traces: evaluates the query on candidates until enough of them match.
+//!
+//! `search_in_parts` reads complete traces in batches, sized by `probable_need`, and runs `match_trace` on
+//! each. It turns to the next source of candidates only if the previous one is exhausted before the limit is
+//! reached:
+//!
+//! - traces with a span that passes a prefilter and starts in the time range (`SearchRequest::passes`);
+//! - traces with such a span in the hour before the range, and then in the hour after it (`Margin`);
+//! - long traces with such a span even further away (`long_candidates`).
 
 use super::candidates::{Pass, growing_slices};
 use super::fetch::SpanFetcher;
@@ -32,8 +40,8 @@ pub struct SearchRequest {
     pub tenants: Vec<Tenant>,
     /// Query. A trace matches if the pipeline returns a spanset.
     pub pipeline: Pipeline,
-    /// Time range that a trace must overlap. A span that passes one of the filters must start within an hour of it, unless one
-    /// span of the trace covers that hour.
+    /// Time range that a trace must overlap. The trace is found only if a span that passes one of the filters
+    /// starts within an hour of this range, or if a single span of the trace covers that whole hour.
     pub range: TimeRange,
     /// Allowed durations of the trace in nanoseconds.
     pub duration_ns: RangeInclusive<i64>,
@@ -60,8 +68,9 @@ pub struct SearchOutcome {
 pub type EarlyResults<'a> = dyn Fn(SearchOutcome) -> BoxFuture<'a, Result<()>> + Send + Sync + 'a;
 
 impl TraceEngine {
-    /// Searches for traces. If more traces match than the limit allows, they are ranked by their newest span in the time range that passes
-    /// a filter whose spans the query returns. The result therefore depends only on the stored data.
+    /// Searches for traces. If more traces match than the limit allows, the newest are returned. A trace is
+    /// ranked by its newest span in the time range that passes a filter whose spans the query returns: `B` in
+    /// `A > B`. The result therefore depends only on the stored data.
     ///
     /// # Errors
     /// Errors of the store; [`base::ErrorKind::Limit`] beyond `max_query_memory`.
@@ -104,6 +113,8 @@ impl TraceEngine {
                     let found = std::mem::replace(&mut part, SearchOutcome::empty(&fetcher)?);
                     early(found.finish(&fetcher, evaluated, reader.candidate_count())).await?;
                 }
+                // `since_match` counts the traces evaluated after the batch with the last match, so batches
+                // grow while nothing matches.
                 let count = probable_need(request.limit, matched, evaluated).max(since_match);
                 let Some(batch) = reader.next_batch(count).await? else {
                     if let Some(margin) = margins.pop() {
@@ -155,8 +166,10 @@ impl SearchRequest {
         )
     }
 
-    /// Returns the search passes. The first passes find traces in which a span that the query returns may start in the range. The last
-    /// finds traces in which a span of any operand does.
+    /// Returns the search passes. The first passes look in the range for spans that the query may return,
+    /// such as those of `B` in `A > B`. With `is_sliced` there is one such pass per time slice, otherwise a
+    /// single one. The last pass looks for spans of any operand, and is omitted if its prefilters are the
+    /// same.
     fn passes(&self, is_sliced: bool) -> Vec<Pass> {
         let (returned, involved) =
             (prefilter::pipeline_prefilters(&self.pipeline), prefilter::operand_prefilters(&self.pipeline));

@@ -1,8 +1,12 @@
 //! Reads the complete traces of candidates, newest first.
 //!
-//! Traces are read together, as many as the caller probably needs: a search that soon has enough results reads little, and one
-//! that has to look at all traces goes over the spans of its time range only a few times. A batch that exceeds the memory of the
-//! query is divided.
+//! Traces are read in batches of as many as the caller probably needs. A search that soon has enough results
+//! reads little, and a search that has to look at all traces scans its time range only a few times. A batch
+//! that exceeds the memory of the query is divided.
+//!
+//! If a query requires several operands, as `A >> B` does, two optimisations avoid reading traces that lack
+//! one of them. `rare_traces` restricts the search to the few traces of a rare operand. If there is no rare
+//! operand and no limit, `keep_with_other_operands` tests each batch of ids before their traces are read.
 
 use super::candidates::{Candidates, Pass};
 use super::fetch::SpanFetcher;
@@ -97,7 +101,8 @@ impl<'a> TraceReader<'a> {
         }
     }
 
-    /// Declares that candidates will be added which have their spans in `range`.
+    /// Sets the time range in which the candidates have spans. Use it if candidates from outside the passes
+    /// will be added.
     #[must_use]
     pub fn within(self, range: TimeRange) -> Self {
         Self { range, ..self }

@@ -50,7 +50,8 @@ impl AnyExpr {
 /// Grammar of expressions outside of braces for the precedence parser.
 struct PipelineExpressions<'p, 't> {
     parser: &'p mut Parser<'t>,
-    /// Whether the last operand is a comparison such as `count() > 2` without parentheses.
+    /// Whether the last operand is a comparison such as `count() > 2` without parentheses. Such a comparison
+    /// is a pipeline stage, and `apply` rejects it as the operand of a spanset operator.
     is_bare_comparison: bool,
 }
 

@@ -21,8 +21,8 @@ const LARGE_BODY_TIMEOUT: Duration = Duration::from_secs(60);
 /// Maximum number of bytes to drain from a rejected body. Most clients read the response only after they have sent everything.
 const DISCARDED_BYTES_MAX: u64 = 256 << 20;
 
-/// Reads the body of `request` within the limits of `effect`. Returns the request with that body, and its turn, which the caller keeps
-/// until the handler ends.
+/// Reads the body of `request` within the limits of `effect`. Returns the request with the buffered body, and
+/// its `Turn`: the concurrency permit that the caller holds until the handler ends.
 ///
 /// # Errors
 /// The errors of authorization, 429 beyond the rate, 413 for a body that is too large, 503 without memory for it.
@@ -71,6 +71,8 @@ pub async fn admit(
     }
 }
 
+/// Returns the tenant whose limits apply. API tokens belong to no tenant, so requests for them need an
+/// administrator and count against `Tenant::single`.
 async fn tenant_of(parts: &mut Parts, context: &Context, kind: ObjectKind) -> HttpResult<Tenant> {
     if kind == ObjectKind::Token {
         Administrator::from_request_parts(parts, context).await?;

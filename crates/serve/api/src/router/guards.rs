@@ -41,7 +41,8 @@ impl Guards {
         Self { prefix: prefix.trim_end_matches('/').into(), by_path: Arc::new(by_path) }
     }
 
-    /// The guard of the row that the router has matched for `request`. The preflight request for a query has the query's guard.
+    /// Returns the guard of the route that the router has matched for `request`, or the default guard if
+    /// there is none. A CORS preflight request for a query gets the guard of the method that it announces.
     pub fn find(&self, request: &Request) -> Guard {
         let method = if request.method() == Method::HEAD { &Method::GET } else { request.method() };
         let announced = request

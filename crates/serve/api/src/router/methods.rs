@@ -41,6 +41,9 @@ struct Endpoint {
 impl Handler<(), Context> for Endpoint {
     type Future = ResponseFuture;
 
+    /// Runs the handler. A read is only audited, if its route asks for that. Any other request first passes
+    /// the check for anonymous callers, admission, and the check for unknown parameters. Its handler then
+    /// runs in a separate task, which also writes the audit entry.
     fn call(self, mut request: Request, context: Context) -> ResponseFuture {
         let Self { handler, effect, parameters, feature } = self;
         request.extensions_mut().insert(RequiredPermission(effect.permission()));

@@ -40,7 +40,8 @@ pub fn is_destructive(methods: &[Method], effect: Effect) -> bool {
 /// Returns `request` if it has only `known` parameters, and has them where handlers read them.
 ///
 /// # Errors
-/// 400 with the name of another parameter, and for a body in which a request for a dry run would go unnoticed.
+/// 400 for an unknown parameter, for form parameters in a `DELETE`, and for a body that could hide an unread
+/// `dry_run`, such as a JSON object.
 pub async fn check(request: Request, effect: Effect, known: Names) -> HttpResult<Request> {
     let mut pairs = Vec::new();
     form::decode(query_of(request.uri(), request.headers()), &mut pairs)?;
@@ -52,7 +53,7 @@ pub async fn check(request: Request, effect: Effect, known: Names) -> HttpResult
         let content = axum::body::to_bytes(body, bytes_max).await;
         let content = content
             .map_err(|error| HttpError::bad_request(format!("cannot read the form in the body: {error}")))?;
-        // curl declares every body as a form.
+        // curl labels every body as a form by default, so a body that looks like JSON is not decoded as one.
         if is_form && !content.trim_ascii_start().starts_with(b"{") {
             form::decode(&content, &mut pairs)?;
         } else if has_dry_run && !matches!(content.trim_ascii(), b"" | b"{}" | b"null") {

@@ -15,7 +15,7 @@ const GET: &[Method] = &[Method::GET];
 
 pub fn endpoints() -> Table {
     Table::new()
-        // It also tells the UI whether there is a sign-in.
+        // This route also tells the UI whether sign-in is enabled, so it is always public.
         .route(
             "/trefoil/api/v1/session",
             on(GET, session::get, ManagesSessions)

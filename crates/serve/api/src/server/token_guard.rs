@@ -72,7 +72,9 @@ impl ClientFormat {
         Self { dialect: Guard::of(request.extensions()).dialect, headers: request.headers().clone() }
     }
 
-    /// Tells the client how to authenticate. Calendars on phones send their password only after a Basic challenge.
+    /// Chooses the `WWW-Authenticate` header. The default is a Basic challenge, because calendar apps on
+    /// phones send their password only after one. Browsers get a Bearer challenge if the UI has a sign-in
+    /// form, so that they do not open their own login dialog.
     fn challenge(&self, config: &Config) -> HeaderValue {
         let sign_in = &config.trefoil.sign_in;
         if self.dialect == Dialect::Mcp && !sign_in.oidc.access_token_audiences.is_empty() {

@@ -15,7 +15,8 @@ fn has_comparison(filter: &LabelFilter, test: &dyn Fn(&LabelFilter) -> bool) -> 
     }
 }
 
-/// Whether only lines with some label pass `filter`.
+/// Whether `filter` passes only lines that have a certain label. Such a filter rejects lines from which the
+/// parser extracted nothing.
 fn needs_label(filter: &LabelFilter) -> bool {
     match filter {
         LabelFilter::And(left, right) => needs_label(left) || needs_label(right),
@@ -45,6 +46,8 @@ pub fn failed_lines_warning(query: &str) -> Option<String> {
         |stage: &Stage| matches!(stage, Stage::Json(_) | Stage::Unpack | Stage::Logfmt { strict: true, .. });
     let parsed = log.stages.iter().position(may_fail).map(|at| &log.stages[at..]);
     let passes_unparsed = parsed.is_some_and(|stages| !filters(stages).any(needs_label));
+    // Two cases select failed lines: a parser that may fail without a later filter that requires a label, and
+    // any comparison that is not a text matcher, such as `status > 500`.
     (passes_unparsed || has(&|one| !matches!(one, LabelFilter::Text(_)))).then(|| {
         format!(
             "`{query}` also selects the lines that it cannot parse or compare; end it with \

@@ -44,7 +44,8 @@ pub async fn stored_part(
         let store = all_rows(context, signal);
         let stored_ns = match tokio::time::timeout(NEWEST_ROW_TIMEOUT, store.streams(query)).await {
             Ok(Ok(streams)) => streams.iter().flat_map(|stream| &stream.runs).map(|run| run.max_ns).max(),
-            // A request must also work during an outage. Admission accepts no later row.
+            // A delete request must also work during an outage. Then assume the latest timestamp that
+            // admission would accept.
             _ => Some(now_ns.saturating_add(context.limits()(tenant).creation_grace_period.ns())),
         };
         newest_ns = newest_ns.max(stored_ns.unwrap_or(now_ns));
@@ -104,7 +105,7 @@ pub fn is_dry_run(params: &Params) -> HttpResult<bool> {
     }
 }
 
-/// Answers a dry run of `queries`, which the caller has chosen.
+/// Answers a dry run of `queries`, which come from the client, after checking that it may read the rows.
 ///
 /// # Errors
 /// 403 unless the caller may read all rows: the count tells whether a row with a guessed text exists. Errors of [`count`].
@@ -116,6 +117,8 @@ pub async fn dry_run(
 ) -> HttpResult {
     let tenant = tenants.single()?;
     let scope = tenants.principal().map(|principal| principal.scope(tenant, Permission::Read));
+    // The outer `Option` is `None` for a request without credentials, and the inner one if the caller may not
+    // read this tenant.
     if scope.is_some_and(|scope| !scope.is_some_and(|scope| scope.policy.is_unrestricted())) {
         let text = "a dry run also needs the permission read for all data of the tenant";
         return Err(HttpError::new(StatusCode::FORBIDDEN, text));

@@ -97,7 +97,8 @@ fn fingerprint(config: &Config) -> Option<String> {
     ServerCertificate::read(&config.server.http_tls_config).ok()?.fingerprint_if_self_signed()
 }
 
-/// One row for each tenant and scope, with the permissions that have this scope.
+/// Lists the caller's permissions, with one row for each tenant and distinct scope. Rows for the tenant `*`
+/// apply to all tenants that are not named.
 fn tenants_json(principal: &Principal) -> Vec<Value> {
     let named = principal.tenants();
     // Find a tenant name that no binding uses. Its permissions are those that apply to all tenants.

@@ -81,6 +81,8 @@ pub async fn groups(State(context): State<Context>, tenants: Tenants, params: Pa
             buffer.push(b']');
             return Ok(false);
         };
+        // `group` is `Some` only for the first alert of a group, and `open` is the group being written. The
+        // three arms handle a further alert of the open group, the first group, and a later group.
         match group.map(|group| open.replace(group)) {
             None => buffer.push(b','),
             Some(None) => buffer.extend_from_slice(br#"[{"alerts":["#),

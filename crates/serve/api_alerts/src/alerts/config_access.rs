@@ -34,8 +34,9 @@ impl FromRequestParts<Context> for ConfigAccess {
     }
 }
 
-/// Whether the caller counts as the operator. On a server with several tenants, the admin of a tenant is only a customer of the
-/// operator. So is a service token with only the permission `rules`.
+/// Whether the caller counts as the operator. An admin of the server does, and so does a person who is admin
+/// of the only tenant. On a server with several tenants, the admin of a tenant is only a customer of the
+/// operator. A service token with only the permission `rules` does not count either.
 fn is_admin(caller: &Principal, context: &Context) -> bool {
     let is_admin_of_tenant =
         caller.person().is_some() && caller.tenants().iter().any(|tenant| !caller.lacks_admin_role(tenant));
@@ -91,7 +92,8 @@ impl ConfigAccess {
             return forbidden(reason);
         }
         let alertmanager = alertmanager(context, tenants).await?;
-        // Only the stored configuration tells whether the operator's is in force.
+        // Fail until the stored configuration has been read, because only then is it known whether the
+        // operator's configuration is in force.
         alertmanager.config_files()?;
         match self.refusal(&context.reloaded_config(), &alertmanager) {
             Some(reason) => forbidden(&reason),

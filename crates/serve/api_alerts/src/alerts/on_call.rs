@@ -63,6 +63,7 @@ struct ShiftJson<'a> {
 
 /// Writes `{"schedules":[{"name":…,"people":[…],"shifts":[…]},…]}`, one shift at a time.
 fn list_parts(mut schedules: OnCallList) -> WritePart {
+    // The remaining shifts of the schedule being written; `None` before the first schedule.
     let mut open: Option<std::iter::Enumerate<std::vec::IntoIter<Shift>>> = None;
     Box::new(move |buffer| {
         if let Some((at, shift)) = open.as_mut().and_then(Iterator::next) {

@@ -1,5 +1,5 @@
-//! Alerts and silences as clients post them. Senders rely on all that Alertmanager's JSON decoder accepts: keys in any case, `null`
-//! for a missing value, and times without a zone.
+//! Parses alerts and silences that clients post. Senders rely on the leniency of Alertmanager's JSON decoder,
+//! so this accepts keys in any case, `null` for a missing value, and times without a zone.
 
 use ::alertmanager::silence::{Silence, SilenceMatcher};
 use ::alertmanager::tenant::PostedAlert;

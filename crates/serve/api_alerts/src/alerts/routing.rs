@@ -23,7 +23,7 @@ use std::sync::Arc;
 /// Changed configuration.
 #[derive(Deserialize)]
 struct EditedConfig {
-    /// YAML with placeholders for the secrets that stay.
+    /// The configuration as YAML. Secrets that are to keep their values appear as placeholders.
     text: String,
     /// Templates by the names of their files.
     #[serde(default)]

@@ -42,6 +42,8 @@ pub async fn all(State(context): State<Context>, tenants: Tenants, params: Param
             matchers.matches(&Labels::from_pairs(pairs))
                 && params.get(silence.state(now_ns).name()) != "false"
         });
+        // Sort by state. Within a state, active silences go by their end, pending ones by their start, and
+        // expired ones by their end, latest first.
         silences.sort_by_cached_key(|silence| match silence.state(now_ns) {
             state @ SilenceState::Active => (state, silence.times(now_ns).1),
             state @ SilenceState::Pending => (state, silence.times(now_ns).0),

@@ -1,8 +1,9 @@
 //! The rules of each of Grafana's data sources.
 //!
-//! Grafana reads the definitions and the states of a data source's rules separately, and marks a rule that has only a state as being
-//! deleted. So below `/loki` and `/mimir` both lists have the same groups, and every group is in exactly one of the two.
-//! Groups from files have definitions only there, because `mimirtool rules sync` would try to delete them.
+//! Grafana reads the definitions and the states of a data source's rules separately, and marks a rule that
+//! has only a state as being deleted. So below `/loki` and `/mimir` both lists have the same groups, and
+//! every group belongs to exactly one of the two data sources. The definitions of groups from files are
+//! listed only below these two paths, because `mimirtool rules sync` would try to delete them.
 
 use api_common::context::Context;
 use api_common::error::{HttpError, HttpResult};
@@ -33,7 +34,8 @@ impl DataSource {
     }
 }
 
-/// Extractor of the groups that a request concerns: those of a data source below its base URL, and otherwise all.
+/// Extractor that says which rule groups a request concerns. A request below a data source's base URL
+/// concerns that data source's groups, and any other request concerns all groups.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct RuleScope(Option<DataSource>);
 

@@ -34,7 +34,8 @@ const RECEIVER_LABEL: &str = "notify";
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 struct EnableRequest {
     alerts: Vec<ChosenAlert>,
-    /// `None` keeps the label of an enabled alert, and an empty name removes it.
+    /// Receiver for the alerts' `notify` label. `None` keeps the label of an enabled alert, and an empty name
+    /// removes it.
     receiver: Option<String>,
     /// Replaces the expression of an enabled alert even if it was edited.
     #[serde(default)]
@@ -304,13 +305,15 @@ fn adjusted(alert: &Alert, enabled: Option<&Rule>, threshold: Option<f64>, names
     let old_threshold = alert.threshold_in(&enabled.expr);
     let (old, new) = (rule(alert, old_threshold, names), rule(alert, threshold.or(old_threshold), names));
     let mut adjusted = Rule { expr: new.expr, ..enabled.clone() };
+    // Update an annotation only if it still has the text that the old threshold generated.
     let is_unedited =
         |(name, _): &(String, String)| enabled.annotations.get(name) == old.annotations.get(name);
     adjusted.annotations.extend(new.annotations.into_iter().filter(is_unedited));
     adjusted
 }
 
-/// `names` is `None` for an integration that is not recognised.
+/// Describes an integration and its alerts as JSON. `names` is `None` if the integration was not recognised
+/// in the stored data.
 fn describe_integration(
     integration: &Integration,
     names: Option<&StoredNames>,
@@ -332,7 +335,8 @@ fn describe_integration(
     })
 }
 
-/// Without a `threshold`, that of the enabled rule or else the default applies.
+/// Describes an alert and its rule as JSON. Without a `threshold`, the threshold of the enabled rule applies,
+/// or else the default.
 fn describe_alert(
     integration: &Integration,
     alert: &Alert,

@@ -63,7 +63,8 @@ pub async fn list(State(context): State<Context>, tenants: Tenants, params: Para
     let firing = base::task::run_blocking(move || alertmanager.firing_rules(&policy)).await;
     let held_bytes = rules.iter().map(|rule| (size_of_val(rule) + rule.name.len()) as u64).sum();
     let rules = rules.into_iter().map(move |rule| {
-        // The history lacks the end of an alert that ended while no server was running.
+        // An alert that ended while no server was running stays open in the history. So the time of open
+        // alerts counts only if the rule is firing now.
         let open_ns = if firing.contains(&rule.name) { rule.open_ns } else { 0 };
         json!({
             "name": rule.name,

@@ -76,7 +76,7 @@ pub async fn definitions(
         .await
 }
 
-/// Returns the name of the source through which groups of this origin are changed.
+/// Returns the value of the `source` field, which tells the UI where groups of this origin are edited.
 fn source_name(origin: Origin) -> &'static str {
     match origin {
         Origin::File => "file",

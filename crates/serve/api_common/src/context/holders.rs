@@ -4,7 +4,8 @@ use super::Context;
 use tenant_state::{Holders, StateKind};
 
 impl Context {
-    /// Adds the holders of slow queries, agents and targets. They do not keep the context alive.
+    /// Registers callbacks that remove a tenant's slow queries, agents and targets from memory. The callbacks
+    /// do not keep the context alive.
     pub fn add_holders(&self, holders: &mut Holders) {
         let (slow_queries, agents, targets) =
             (self.slow_queries().clone(), self.0.agents.clone(), self.0.targets.clone());

@@ -1,4 +1,4 @@
-//! The dashboards of the integrations that a caller has metrics of.
+//! Provides the dashboard of each integration whose data the caller can see.
 
 use super::{in_time, recogniser};
 use crate::context::Context;

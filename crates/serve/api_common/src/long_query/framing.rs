@@ -86,8 +86,9 @@ impl RequestFraming {
         match self.state {
             State::Endless => (Part::Other, input.len()),
             State::AfterUpgrade => {
-                // The server grants only WebSocket, without extensions. A frame cannot begin with a letter, as a method does,
-                // because letters have a bit that is reserved for extensions.
+                // The server grants only WebSocket upgrades, without extensions. An HTTP method begins with
+                // an upper-case letter. A WebSocket frame cannot, because these letters have a bit set that
+                // is reserved for extensions.
                 self.state = if input[0].is_ascii_uppercase() { State::RequestLine } else { State::Endless };
                 self.next_part(input)
             }
@@ -139,6 +140,8 @@ impl RequestFraming {
             State::Trailers if !line.ends_with(b"\r\n") => self.stop(),
             State::Trailers if is_empty => self.state = self.after_request(),
             State::Trailers => {}
+            // Only `State::Headers` remains. An empty line ends the headers, which then determine how the
+            // body is framed.
             _ if !is_empty => self.head.add(&line),
             _ if self.head.is_endless => self.stop(),
             _ if self.head.is_chunked => self.state = State::ChunkSize,

@@ -102,7 +102,7 @@ pub fn metadata_limit(params: &Params) -> HttpResult<usize> {
 /// Matchers of each selector in `match[]`.
 ///
 /// # Errors
-/// 400 for a syntax error, and for a selector that matches series without labels.
+/// 400 for a syntax error, and for a selector whose matchers all match the empty string.
 pub fn selectors(params: &Params) -> HttpResult<Vec<Vec<model::Matcher>>> {
     let parse = |text: &str| {
         let matchers = query::promql::parse_selector(text).map_err(|error| invalid("match[]", error))?;

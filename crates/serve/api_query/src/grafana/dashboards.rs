@@ -138,7 +138,7 @@ pub async fn save(
     if summary.title.trim().is_empty() {
         return Err(HttpError::bad_request("a dashboard must have a title"));
     }
-    // Terraform names the dashboard that it changes only by its id, unless the JSON has a uid.
+    // If the JSON has no uid, Terraform identifies the dashboard that it updates by its numeric id.
     let numbered = match request.id.filter(|id| *id > 0 && summary.uid.is_empty()) {
         Some(id) => catalogue::find_by_id(&documents, Kind::Dashboard, id).await?,
         None => None,
@@ -172,6 +172,7 @@ async fn store(
     if let Some(present) = present.as_ref().filter(|_| !request.overwrite) {
         request.check_seen(present)?;
     }
+    // The expected version 0 means that the document must not exist yet.
     let (name, expected) =
         present.map_or_else(|| (name_of(&uid), 0), |present| (present.name, present.version));
     let metadata = if expected > 0 { label_metadata(documents, &name).await? } else { None };
@@ -182,7 +183,8 @@ async fn store(
     .await?;
     let version =
         match documents.write(Kind::Dashboard, &name, Some(expected), &content, author.clone()).await {
-            // Somebody else has just saved it. The name is looked up again, because it may belong to another uid.
+            // Another client has just saved this document. Look the dashboard up by its uid again, because
+            // the document name may now belong to another uid.
             Err(outdated @ WriteError::Outdated(_)) if request.overwrite => {
                 let present = catalogue::find(documents, Kind::Dashboard, &uid).await?.ok_or(outdated)?;
                 documents.write(Kind::Dashboard, &present.name, None, &content, author).await?

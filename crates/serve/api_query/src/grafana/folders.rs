@@ -80,7 +80,8 @@ pub async fn read_by_id(
 pub(crate) async fn check_parent(documents: &TenantDashboards, uid: &str, parent: &str) -> HttpResult<()> {
     let level = level_in(documents, uid, parent).await?;
     let folders = documents.list(Kind::Folder).await?;
-    // The API for documents does not limit the depth. A folder in a deeper tree can still be renamed.
+    // Skip the depth check for subfolders if the parent is unchanged. The document API does not limit the
+    // depth, and a folder in a tree that is too deep must remain renamable.
     if folders.iter().any(|folder| folder.uid() == uid && folder.summary.folder == parent) {
         return Ok(());
     }

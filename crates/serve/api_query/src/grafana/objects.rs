@@ -27,7 +27,7 @@ use http::StatusCode;
 use serde_json::{Value, json};
 use std::sync::Arc;
 
-/// Path of an object or a list: group, version, namespace, plural, and name.
+/// Path parameters of a list: group, version, namespace and plural. `ObjectPath` adds the object's name.
 type ListPath = Path<(String, String, String, String)>;
 type ObjectPath = Path<(String, String, String, String, String)>;
 
@@ -51,14 +51,14 @@ impl Objects {
         Ok(Self { documents: context.dashboards_of(tenants)?, resource, version })
     }
 
-    /// The object for a document.
+    /// Converts the stored document `content` into an API object.
     async fn render(&self, content: Bytes, uid: &str, revision: u64) -> base::Result<Bytes> {
         let (resource, uid, version) = (self.resource, uid.to_owned(), self.version.clone());
         rewrite(&self.documents, content, move |content| resource.object(content, &uid, revision, &version))
             .await
     }
 
-    /// The object for a document, if its labels match.
+    /// Like `render`, but returns `None` if the document's labels do not match `selector`.
     async fn render_selected(
         &self,
         content: Bytes,

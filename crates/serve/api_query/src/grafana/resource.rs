@@ -106,7 +106,8 @@ impl Resource {
         self.envelope(version, &metadata.edit(&[], &known), &spec, status.as_deref())
     }
 
-    /// The document for an object that [`SubmittedObject::check`] has accepted.
+    /// Converts an API object into the document to store. [`SubmittedObject::check`] must have accepted the
+    /// object.
     pub fn document(&self, object: Json<'_>, uid: &str, version: &str) -> String {
         let [metadata, spec] = object.pick(["metadata", "spec"]);
         let [annotations, labels] = metadata.pick(["annotations", "labels"]);

@@ -94,8 +94,9 @@ struct NewestLines {
 }
 
 impl NewestLines {
-    /// Adds the fields of common formats to the metadata of the lines, where the detection finds them without a parser. Returns the
-    /// stages that extract each of these fields.
+    /// Extracts the fields of common log formats and adds them to each line's metadata, so that field
+    /// detection finds them without a parser. Returns, for each of these fields, the pipeline stages that
+    /// extract it.
     fn read_formats(&mut self) -> base::Result<BTreeMap<&'static str, Vec<&'static str>>> {
         let mut stages: BTreeMap<_, Vec<_>> = BTreeMap::new();
         if !self.wants_formats {
@@ -123,8 +124,9 @@ impl NewestLines {
     }
 }
 
-/// Whether the client gets the fields of common formats. Clients of Loki expect only `json` and `logfmt` as parsers, and Logs
-/// Drilldown can write no others, so its filters on such a field would find nothing.
+/// Whether the client gets the fields of common log formats. By default only Grafana does, except for Logs
+/// Drilldown. Loki clients expect only `json` and `logfmt` as parsers. Logs Drilldown cannot put other
+/// parsers into its queries, so its filters on such a field would find nothing.
 fn wants_formats(request: &QueryRequest) -> HttpResult<bool> {
     match request.params.get("formats") {
         "" => Ok(reader::is_grafana(&request.headers) && !request.is_logs_drilldown()),

@@ -16,7 +16,7 @@ pub fn warnings(query: &str) -> Vec<String> {
             "the names of log labels are ASCII, so an attribute {name} is stored as {stored}; use that name"
         )
     };
-    // `µs` is a unit.
+    // Words that begin with a digit are numbers with a unit, such as `10µs`, and not names.
     let is_escaped =
         |name: &&str| !name.is_ascii() && !name.starts_with(|letter: char| letter.is_ascii_digit());
     names.filter(is_escaped).take(WARNINGS_MAX).map(warning).collect()

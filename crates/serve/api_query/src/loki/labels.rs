@@ -46,8 +46,8 @@ async fn texts(request: &QueryRequest, name: Option<&str>) -> HttpResult<Vec<Str
         query => selector::matchers(query)?,
     };
     let range = limits::clamp_range(range, &request.limits(), request.now_ns)?;
-    // A list of labels shows only which blocks overlap the range. A short range may lie between the lines of these blocks, so it
-    // is checked by listing streams.
+    // Label names come from whole blocks that overlap the range. A short range may fall between the lines of
+    // such a block, so listing streams is needed to tell whether it is empty.
     let is_empty = if range.length_ns() < MARGIN_NS {
         request.streams(Signal::Line, range, &matchers).await?.is_empty()
     } else {

@@ -20,7 +20,9 @@ const SIMULTANEOUS_LINES_MAX: usize = 1000;
 
 /// Returns `before` lines older than `time` and `after` lines from `time` on, which match `query`. Oldest lines first.
 ///
-/// Many formats have whole seconds, so `time` does not tell which of its lines the caller means. All of them count as one line.
+/// Many log formats have timestamps in whole seconds, so several lines can have exactly `time`, and it is
+/// unknown which one the caller means. All of them are returned, and together they count as one line of
+/// `after`.
 pub async fn context(request: QueryRequest) -> HttpResult {
     let params = &request.params;
     if params.get("time").is_empty() {

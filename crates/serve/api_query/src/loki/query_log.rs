@@ -175,7 +175,8 @@ fn sanitized_tags(tags: &str) -> String {
     tags.chars().map(|c| if allowed(c) { c } else { '_' }).collect()
 }
 
-/// Value of `query_type` in Loki's log: `limited` queries read no more lines than they return.
+/// Value of `query_type` in Loki's log. A log query without filters is `limited`, because it reads no more
+/// lines than it returns.
 fn query_type(query: &str) -> &'static str {
     match query::logql::parse(query) {
         Ok(Expr::Metric(_) | Expr::Table(_)) => "metric",

@@ -3,8 +3,9 @@
 use model::{ResultLine, ResultStream};
 use query::logql::parse::ast::{Expr, Stage};
 
-/// One warning for each label of the `sort by` in `query` that none of the lines in `streams` has. Lines without the label come
-/// last, so if the result lacks the first label, all lines do.
+/// Returns one warning for each label of the `sort by` in `query` that none of the lines in `streams` has.
+/// Lines without the label are sorted last. So if no returned line has the first sort label, then no matching
+/// line has it.
 pub fn warnings(query: &str, streams: &[ResultStream]) -> Vec<String> {
     let may_sort = query.as_bytes().windows(4).any(|word| word.eq_ignore_ascii_case(b"sort"));
     if streams.is_empty() || !may_sort {

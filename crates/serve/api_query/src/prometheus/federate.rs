@@ -66,7 +66,8 @@ impl Names {
 }
 
 /// Returns the newest sample of each series that matches any selector in `match[]`. Native histograms are left out: the text format
-/// has none. Fails if samples may be missing, because a scraper would take their series for ended.
+/// cannot represent them. Fails if samples may be missing, because a scraper would conclude that their series
+/// have ended.
 pub async fn federate(request: QueryRequest) -> HttpResult {
     let selectors = params::selectors(&request.params)?;
     if selectors.is_empty() {
@@ -108,7 +109,8 @@ fn text(newest: &NewestSamples, external: &BTreeMap<String, String>, names: Name
     for (metric, series) in &families {
         let mut name = String::new();
         write_series(&mut name, metric, &[]);
-        // A quoted name stands without braces here. Writing to a string cannot fail.
+        // The `# TYPE` line has a quoted name without the braces that `write_series` puts around it. Writing
+        // to a string cannot fail.
         let _ = writeln!(out, "# TYPE {} untyped", name.trim_matches(['{', '}']));
         for (labels, (value, ts_ms)) in series.iter().copied().flatten() {
             let mut all = LabelsBuilder::from(labels.as_ref());

@@ -166,6 +166,7 @@ async fn run(request: &QueryRequest, parsed: ParsedQuery, steps: Steps, instant:
     outcome.annotations.warnings.extend(request.notes.warnings());
     outcome.annotations.infos.extend(request.notes.infos());
     log(request, &outcome, steps);
+    // The outer `Option` turns statistics on, and the inner one adds counts per step.
     let stats = match request.params.get("stats") {
         "" => None,
         "all" => Some(Some(steps)),

@@ -117,7 +117,8 @@ impl ListBounds {
             (bounds.limit, bounds.setting) = (Some(items_max), Some(setting));
         }
         let length_max = request.limits().max_labels_query_length;
-        // An open end lies far in the future.
+        // Measure back from now if the end is later, because a range without `end` reaches far into the
+        // future.
         let earliest_ns = range.end_ns.min(request.now_ns).saturating_sub(length_max.ns());
         if !length_max.is_zero() && range.start_ns < earliest_ns {
             bounds.range = TimeRange::new(earliest_ns, range.end_ns);

@@ -50,7 +50,8 @@ async fn usage(context: &Context, tenant: &Tenant, policy: &Policy, now_ns: i64)
     )
 }
 
-/// Estimates the samples per second of `series` in the last hour. Admission counts only for whole tenants.
+/// Estimates the samples per second of `series` in the last hour, assuming that each run's samples are evenly
+/// spaced. Readers with selectors need this, because admission counts only whole tenants.
 fn stored_rate(series: &[StreamStats], now_ns: i64) -> f64 {
     let recent_rows = |run: &RunStats| {
         let since = |start_ns: i64| run.max_ns.saturating_sub(start_ns).max(1) as f64;

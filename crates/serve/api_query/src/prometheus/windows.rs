@@ -1,4 +1,15 @@
-//! Chooses the values of `$__rate_interval` and `$__interval` in a PromQL query, by its step and by the samples that it selects.
+//! Chooses the values of `$__rate_interval` and `$__interval` in a PromQL query, by its step and by the
+//! samples that it selects.
+//!
+//! `add_selectors` finds the selectors whose window is a variable, and `measure` reads how far apart their
+//! samples are.
+//!
+//! - `$__rate_interval` is the step plus one sample interval, and at least four sample intervals.
+//! - `$__interval` is the smallest multiple of the step that holds two samples, or one sample for
+//!   `…_over_time` functions.
+//!
+//! With a step of 15 s and a sample every 60 s, `$__rate_interval` is 240 s, and `$__interval` in
+//! `rate(x[$__interval])` is 120 s.
 
 use super::sample_interval::{self, SAMPLE_INTERVAL_MAX_NS};
 use crate::QueryRequest;
@@ -99,6 +110,7 @@ struct WindowedSelector<'a> {
     interval_samples: i64,
 }
 
+/// Facts about the expressions that enclose a selector.
 #[derive(Clone, Copy, Default)]
 struct Surroundings {
     /// Whether the innermost function returns a value for a single sample, which `rate` and `delta` do not.
@@ -107,7 +119,8 @@ struct Surroundings {
     is_in_rate_window: bool,
 }
 
-/// Recursion is bounded: the parser limits the depth of queries.
+/// Collects the selectors in `expr` whose window is a variable, or that lie in a subquery over
+/// `$__rate_interval`. The parser limits the depth of queries, which bounds the recursion.
 fn add_selectors<'a>(
     expr: &'a Expr,
     text: &str,

@@ -55,7 +55,8 @@ impl TenantQueue {
             }
     }
 
-    /// Order in which tenants start queries, the lowest first.
+    /// Sort key by which the next tenant is chosen, lowest first: the tenant with the fewest running queries,
+    /// and among these the one that has gone longest without starting a query.
     pub fn rank(&self) -> (usize, u64) {
         (self.running, self.last_started)
     }

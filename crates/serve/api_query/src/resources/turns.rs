@@ -24,7 +24,8 @@ const POLL_INTERVAL: Duration = Duration::from_millis(5);
 /// A turn stays valid this long without another check of the schedule, because a query may read a thousand runs in that time.
 const GRANT: Duration = Duration::from_millis(1);
 
-/// Maximum time that one check of the schedule charges. A longer gap between checks means that the threads were not busy throughout.
+/// Maximum time that one check charges to the queries in the schedule. A longer gap between checks means that
+/// the threads were not busy throughout.
 const CHARGE_MAX: Duration = Duration::from_millis(20);
 
 /// The currently running queries. Clones share the same state.
@@ -69,6 +70,7 @@ impl ReadingTurn {
             return true;
         }
         let mut readers = self.readers.0.lock();
+        // Charge the time since the previous check, by any query, before asking whose turn it is.
         let busy = readers.charged_until.map_or(Duration::ZERO, |until| now.saturating_duration_since(until));
         readers.charged_until = readers.charged_until.max(Some(now));
         readers.schedule.charge(busy.min(CHARGE_MAX));

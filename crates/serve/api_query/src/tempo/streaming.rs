@@ -70,7 +70,8 @@ pub fn forwarded_to(http: Router) -> Router {
 /// Answers a call. The method is the end of its path: [`axum::extract::Path`] fails for requests that another router forwarded.
 pub async fn call(State(api): State<HttpApi>, request: Request) -> Response {
     let method = request.uri().path().rsplit('/').next().unwrap_or_default().to_owned();
-    // Grafana keeps only the last message of an instant query, so its result is not split. Grafana reports an oversized one.
+    // Grafana keeps only the last message of an instant query, so its result is not split. If that message is
+    // too large, Grafana reports an error.
     let bytes_max = if method == "MetricsQueryInstant" { usize::MAX } else { replies::ANSWER_BYTES_MAX };
     replies::respond(bytes_max, |early| async move { answer(api, &method, request, early).await }).await
 }
@@ -132,7 +133,8 @@ struct Endpoint {
     query: String,
 }
 
-/// The endpoint for a call of `method` with `message`; `None` for an unknown method.
+/// Translates a call of `method` with the protobuf `message` into an HTTP endpoint with parameters; `None`
+/// for an unknown method. The integers below are the protobuf field numbers in the request messages.
 fn endpoint(method: &str, message: &[u8]) -> Result<Option<Endpoint>, WireError> {
     let mut fields = Fields::read(message)?;
     let path = match method {

@@ -14,7 +14,8 @@ use wire::response::tempo::{self, TagValue};
 /// Scope of the fields that every span has.
 const INTRINSIC_SCOPE: &str = "intrinsic";
 
-/// Names of intrinsic fields in all spellings, sorted. Positions in the tree of spans are left out, because nobody types them.
+/// Names of intrinsic fields in all spellings, sorted. The `nestedSet…` fields are left out, because nobody
+/// types them.
 const INTRINSIC_NAMES: [&str; 26] = [
     "duration",
     "event:name",

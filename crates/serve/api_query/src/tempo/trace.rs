@@ -96,7 +96,8 @@ fn is_unknown(trace: &TraceOutcome) -> bool {
     trace.groups.is_empty() && trace.left_out == 0
 }
 
-/// Reads a trace with placeholders for the spans that the reader may not see. A trace without a permitted span has no spans.
+/// Reads a trace with placeholders for the spans that the reader may not see. If the reader may see none of
+/// its spans, the result is empty, as for an unknown trace.
 ///
 /// # Errors
 /// Errors of the query engine.
@@ -114,7 +115,8 @@ pub(crate) async fn read(
     if !request.tenants.is_restricted() || trace.groups.iter().any(|group| !is_placeholder(&group.origin)) {
         return Ok(trace);
     }
-    // The span filter or the memory limit may have dropped all the permitted spans.
+    // Only placeholders are left, but the span filter or the memory limit may have dropped the permitted
+    // spans. Read the trace again without placeholders to find out whether there are any.
     let own = engine(request).trace_by_id(tenants, id, near, &limits).await?;
     Ok(if own.groups.is_empty() { own } else { trace })
 }

@@ -11,7 +11,8 @@ use rules::blind::{BlindSelector, Check, QueryWatch};
 use rules::engines::Scope;
 use serde_json::json;
 
-/// Checks `query` at `time`. Fails if data may be missing, which would look like a blind selector.
+/// Checks `query` at `time`. Fails if data may be missing, because that would look like a selector that has
+/// stopped matching.
 pub async fn list(request: QueryRequest) -> HttpResult {
     let name = request.params.get("language");
     let Some(language) = Language::ALL.iter().copied().find(|language| language.text() == name) else {

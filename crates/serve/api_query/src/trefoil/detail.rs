@@ -34,6 +34,8 @@ pub async fn list(State(context): State<Context>, tenants: Tenants) -> HttpResul
         return json_of(&list);
     }
     let visible = compile_in_turn(tenant, move || {
+        // A request is visible if its selector lies within the reader's policy, so that intersecting the two
+        // leaves it unchanged.
         let is_own =
             |asked: Policy| policy.intersect(&asked).is_ok_and(|both| both.selectors() == asked.selectors());
         list.requests.retain(|listed| as_policy(&listed.request.selector).is_ok_and(is_own));

@@ -64,7 +64,8 @@ fn reader(request: &QueryRequest) -> HttpResult<Reader> {
     })
 }
 
-/// Readers share summaries only if they have the same policy in each tenant.
+/// Returns the request's access to the cache of error summaries, if the server has one. Readers share
+/// summaries only if they have the same policy in each tenant.
 pub(super) fn cache_access(request: &QueryRequest) -> HttpResult<Option<CacheAccess>> {
     let Some(cache) = request.context.services().error_cache.clone() else { return Ok(None) };
     let policies: Vec<_> =

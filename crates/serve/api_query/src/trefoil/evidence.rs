@@ -120,7 +120,7 @@ async fn exceptions(
     Ok(groups)
 }
 
-/// Engines of rules that read with the permissions and the memory of `request`.
+/// Creates the query engines that rules use, but with the permissions and the memory budget of `request`.
 pub(super) fn engines(request: &QueryRequest) -> Engines {
     let (context, resources) = (&request.context, &request.resources);
     let stores = PerSignal::new(|signal| request.store(signal));

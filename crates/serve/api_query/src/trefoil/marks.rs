@@ -1,4 +1,10 @@
-//! Endpoints for triage marks: a finding can be marked as expected, and an error as resolved, ignored or merged.
+//! Endpoints for triage marks: a finding can be marked as expected, and an error as resolved, ignored or
+//! merged.
+//!
+//! Marks are stored in one *set* per team. A set is identified by a hash of the team's label selectors
+//! (`Policy::selectors_id`), or by `None` for readers of the whole tenant. Every request has its own set
+//! (`store`). A caller may belong to several teams, so changes to errors are also written to `other_sets`,
+//! and `visible_marks` merges several sets when marks are read.
 
 use crate::QueryRequest;
 use api_common::context::Context;
@@ -234,11 +240,12 @@ async fn visible_marks(
     Ok(marks)
 }
 
-/// Ids of the other mark sets that this change also applies to, besides the set for the request's own selectors. People must see the marks
-/// that they set, even if they may read more than they may edit.
+/// Returns the ids of the mark sets that the caller uses besides the set for the request's own selectors.
+/// People must see the marks that they set, even if they may read more than they may edit.
 ///
-/// A rule runs with the policy of one folder, so the marks of errors also go to each team of the caller. They show nothing to a
-/// team that cannot read the error. The marks of findings stay in one set, because a team can list their ids and comments.
+/// A rule runs with the policy of one folder, so marks on errors are also written to each of the caller's
+/// teams. Such a mark reveals nothing to a team that cannot read the error. Marks on findings stay in one
+/// set, because a team can list their ids and comments.
 fn other_sets(tenant: &Tenant, tenants: &Tenants, subject: Subject) -> BTreeSet<Option<String>> {
     let Some(principal) = tenants.principal() else { return BTreeSet::new() };
     let Some(edited) = principal.scope(tenant, Permission::Silences) else { return BTreeSet::new() };
@@ -278,8 +285,8 @@ fn error_stores(context: &Context, tenants: &Tenants) -> HttpResult<Vec<MarkStor
     Ok(once(own.clone()).chain(others.into_iter().map(|id| own.of_team(id))).collect())
 }
 
-/// An error's id does not identify its team. So a caller who can read more than their own teams' data is warned that other teams are not
-/// affected.
+/// Builds the response to a change, with `text` for the audit log. An error's id does not identify its team.
+/// So a caller who can read more than their own teams' data is warned that other teams are not affected.
 fn changed(tenants: &Tenants, text: String) -> HttpResult {
     let tenant = tenants.single()?;
     let read = tenants.principal().and_then(|principal| principal.scope(tenant, Permission::Read));

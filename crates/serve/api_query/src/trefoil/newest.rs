@@ -37,6 +37,7 @@ pub async fn newest(request: QueryRequest) -> HttpResult {
         });
         while let Some(run) = runs.next().await.transpose()? {
             newest_ns = newest_ns.max(run.rows.ts_ns().last().copied());
+            // No later run has a row that is newer than `bound_ns`.
             if newest_ns >= Some(run.bound_ns) {
                 break;
             }

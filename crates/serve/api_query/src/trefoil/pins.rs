@@ -26,7 +26,8 @@ struct PinBody {
     expires_ms: Option<i64>,
     #[serde(default)]
     note: String,
-    /// The other fields are parsed apart, so that a misspelled one is an error.
+    /// All other fields, which select the pinned data. They are parsed in a second step, so that a misspelt
+    /// field is an error.
     #[serde(flatten)]
     subjects: Map<String, Value>,
 }

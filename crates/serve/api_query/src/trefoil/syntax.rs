@@ -40,7 +40,8 @@ fn answer(params: &Params) -> HttpResult {
     json_of(&json_nodes(nodes, &positions))
 }
 
-/// `positions` has the number of code units before each byte.
+/// Converts `nodes` from byte offsets to UTF-16 offsets. `positions[i]` is the UTF-16 offset of the character
+/// boundary at byte `i`.
 fn json_nodes(nodes: Vec<Node>, positions: &[usize]) -> Vec<JsonNode> {
     let converted = nodes.into_iter().map(|Node { kind, bytes, value, children }| {
         let [from, to] = [bytes.start, bytes.end].map(|at| positions.get(at).copied().unwrap_or_default());

@@ -52,6 +52,9 @@ fn legend_labels(legend: &str) -> Vec<String> {
 }
 
 impl<'a> Contents<'a> {
+    /// Searches `value` recursively for queries and for the current values of variables. `title` and
+    /// `language` are inherited from the enclosing objects. An object with its own data source does not
+    /// inherit the language.
     fn visit(&mut self, value: &'a Value, title: &'a str, language: Option<Language>) {
         let Value::Object(members) = value else {
             return value.as_array().into_iter().flatten().for_each(|item| self.visit(item, title, language));
@@ -71,6 +74,9 @@ impl<'a> Contents<'a> {
         let query = text("query").or(text("__legacyStringValue")).unwrap_or_default();
         let argument =
             |function: &str| query.strip_prefix(function)?.trim_start().strip_prefix('(')?.strip_suffix(')');
+        // The forms of a query, in order: an expression or `query_result(…)`, `label_values(…)`, a Loki
+        // variable with a stream and a label, a search from Tempo's form (which has no text), and TraceQL
+        // text.
         let found = if let Some(expr) = text("expr").or(argument("query_result")) {
             Some((expr.to_owned(), language))
         } else if argument("label_values").is_some() {

@@ -1,4 +1,8 @@
-//! The labels that a query needs from an expression. They are passed from the result of the query down to its selectors.
+//! The labels that a query needs from an expression. They are passed from the result of the query down to its
+//! selectors.
+//!
+//! For example, `sum by (job) (x)` needs only `job` from `x`, whereas `sum without (pod) (x)` needs every
+//! label except `pod`.
 
 use query::promql::parse::ast::METRIC_NAME;
 use query::shared::operators::{GroupSide, Grouping, Matching};
@@ -32,6 +36,8 @@ impl Needs {
         needs
     }
 
+    /// Adds the need for all labels except `excepted`. If such a need exists already, only the labels in both
+    /// lists remain excepted.
     fn with_all_except(mut self, excepted: &[String]) -> Self {
         self.all_except.get_or_insert_with(|| excepted.to_vec()).retain(|name| excepted.contains(name));
         self
@@ -50,8 +56,10 @@ impl Needs {
         }
     }
 
-    /// Returns what an operator between two vectors needs from each side. A set operator returns whole series of the sides in
-    /// `set_sides`.
+    /// Returns the labels that an operator between two vectors needs from its left and right side.
+    /// `set_sides` is `Some` for a set operator, and says for each side whether its series appear in the
+    /// result with all their labels. For other operators, that holds only for the "many" side of `group_left`
+    /// or `group_right`.
     pub fn of_operands(&self, matching: &Matching, set_sides: Option<[bool; 2]>) -> [Self; 2] {
         let (side, copied) = matching.group.clone().unzip();
         let whole_sides =

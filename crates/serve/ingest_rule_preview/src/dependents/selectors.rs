@@ -121,6 +121,7 @@ fn of_call(call: &Call, needs: &Needs, out: &mut Vec<Selector>) -> Result<()> {
         Function::HistogramQuantile | Function::HistogramQuantiles | Function::HistogramFraction => {
             needs.with(["le".to_owned()])
         }
+        // The string arguments are the destination, the replacement or separator, and then the source labels.
         Function::LabelReplace => needs.with(texts.nth(2)),
         Function::LabelJoin => needs.with(texts.skip(2)),
         Function::Absent | Function::AbsentOverTime | Function::ToScalar => Needs::default(),
@@ -186,10 +187,12 @@ fn of_lines(lines: &LogExpr, mut needs: Needs, out: &mut Vec<Selector>) -> Resul
                 out.extend(parse(line.join.query.language, &line.join.query.text, &Needs::default())?);
             }
             Stage::Distinct(_) | Stage::Sort(_) => {}
+            // Stages without a dashboard variable are kept. Filters with a variable are dropped, so that the
+            // selector covers all its values.
             _ if !stage.to_string().contains(UNKNOWN) => stages.push(stage.clone()),
             Stage::LabelFilter(LabelFilter::Text(matcher)) => needs.named.push(matcher.name.clone()),
             Stage::LineFilter(_) | Stage::LabelFilter(_) | Stage::Search(_) => {}
-            // The input of later stages is unknown.
+            // Any other stage with a variable has an unknown output, so the later stages cannot be evaluated.
             _ => break,
         }
     }

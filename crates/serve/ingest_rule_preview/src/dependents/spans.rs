@@ -35,7 +35,9 @@ pub fn resource_matchers(filter: &str) -> Vec<Matcher> {
         .unwrap_or_default()
 }
 
-/// The spans that `selector` counts, if it reads span metrics.
+/// If `selector` reads a span metric, returns a selector for the spans that this metric counts. Its matchers
+/// are translated to TraceQL: for example, `service="cart"` becomes `resource.service.name="cart"`, and a
+/// matcher on `span_kind` becomes `kind != …` for each kind that it excludes.
 pub fn behind_span_metric(selector: &Selector) -> Result<Option<Selector>> {
     let on = |name: &'static str| selector.matchers.iter().filter(move |matcher| matcher.name == name);
     let Some(metric) = on(METRIC_NAME).find(|matcher| is_span_metric(&matcher.value)) else {
@@ -96,6 +98,7 @@ fn of_metrics(expr: &MetricsExpr, out: &mut Vec<Selector>) -> Result<()> {
 }
 
 fn of_pipeline(pipeline: &Pipeline, mut labels: Vec<String>, out: &mut Vec<Selector>) -> Result<()> {
+    // Go through the stages backwards, so that each filter gets the labels that the later stages need.
     for stage in pipeline.stages.iter().rev() {
         match stage {
             Stage::Spansets(expr) => of_spansets(expr, &labels, out)?,
@@ -206,7 +209,9 @@ fn label_of(field: &Field) -> Option<String> {
     }
 }
 
-/// The value that a span in the stream `labels` has for `label`, which is one of a [`Selector`].
+/// Returns the value of `label` for the span `row` in the stream `labels`. `label` has the form that a
+/// [`Selector`] uses: `name`, `span.x`, `resource.x`, or `.x` for an attribute of the span or else of its
+/// resource.
 pub fn value_of(label: &str, labels: LabelsRef<'_>, row: RowRef<'_>) -> Option<String> {
     let find = |labels: LabelsRef<'_>, name: &str| {
         labels

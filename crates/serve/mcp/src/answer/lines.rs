@@ -78,6 +78,8 @@ impl Line<'_> {
         let metadata = fields(&self.categories["structuredMetadata"]);
         let parsed = fields(&self.categories["parsed"]).filter(|(_, value)| !text.contains(text_of(value)));
         let mut pairs = Vec::from_iter(parsed.chain(metadata).chain(fields(self.stream)));
+        // Order by importance: service, ids and level; then searchable attributes; then stream labels; then
+        // sender attributes and the rest.
         pairs.sort_by_key(|(name, _)| match *name {
             "service_name" | "trace_id" | "span_id" | model::DETECTED_LEVEL => 0,
             _ if self.stream.get(name).is_some() => 2,

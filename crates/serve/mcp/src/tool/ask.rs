@@ -11,7 +11,7 @@ use model::TimeRange;
 use serde_json::{Value, json};
 use traceql_syntax::ast::{self as spans, FirstStage, MetricsExpr, RangeFunction};
 
-/// Label with the column of a cell of a table.
+/// Label that names the column to which a table cell belongs.
 const STATISTIC: &str = "__statistic__";
 
 pub const TOOL: Tool = Tool {
@@ -46,7 +46,8 @@ fn answer_fields() -> Fields {
     ]
 }
 
-/// Whether a query of TraceQL finds traces, and computes no numbers.
+/// Whether a TraceQL query is a trace search rather than a metrics query. An invalid query counts as a
+/// search.
 pub fn finds_traces(query: &str) -> bool {
     !matches!(traceql_syntax::parse(query), Ok(query) if matches!(query.expr, spans::Expr::Metrics(_)))
 }
@@ -127,7 +128,8 @@ async fn run(call: &Call<'_>) -> ToolResult {
     Ok(answer)
 }
 
-/// The rows of a table, whose cells come one after the other as samples.
+/// Builds the rows of a table. The API returns each cell as a sample, so consecutive samples whose labels
+/// differ only in `STATISTIC` form one row.
 fn rows(data: &Value) -> Vec<Value> {
     let rows = items(&data["result"]).chunk_by(|a, b| row_labels(a).eq(row_labels(b)));
     let row = |cells: &[Value]| {

@@ -10,7 +10,8 @@ use serde_json::{Value, json};
 
 const MESSAGE_CHARS_MAX: usize = 300;
 
-/// Characters of the start of a long stack trace, and of its end. Some languages print the origin first, others last.
+/// Number of characters that are kept at each end of a long stack trace. Some languages print the origin
+/// first, others last.
 const STACK_TRACE_PART_CHARS: usize = 1200;
 
 pub const TOOL: Tool = Tool {
@@ -57,7 +58,7 @@ pub fn schema() -> Value {
     ])
 }
 
-/// A group of the API without its histogram.
+/// Converts an error group from the API to its short form, which has no histogram.
 pub fn group(group: &Value) -> Value {
     let word = |field: &str| cut(text_of(&group[field]), VALUE_CHARS_MAX);
     let mut short = json!({

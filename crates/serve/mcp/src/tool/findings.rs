@@ -1,4 +1,4 @@
-//! `findings`: the ranked causes of what goes wrong.
+//! The `findings` tool: the probable causes of an incident, ranked.
 
 use super::{Fields, Tool};
 use crate::answer::{VALUE_CHARS_MAX, cut, integer_of, items, second_text, text_of};
@@ -84,7 +84,7 @@ pub fn add_links(short: &mut Value, source: &Value) {
     }
 }
 
-/// A finding of the API without its evidence.
+/// Converts a finding from the API to a summary without evidence.
 pub fn headline(finding: &Value) -> Value {
     let word = |field: &str| cut(text_of(&finding[field]), VALUE_CHARS_MAX);
     let mut short = json!({
@@ -100,7 +100,7 @@ pub fn headline(finding: &Value) -> Value {
     short
 }
 
-/// A finding of the API without its chart.
+/// Converts a finding from the API to a summary with its first items of evidence, but without its chart.
 pub fn with_evidence(call: &Call<'_>, finding: &Value) -> Value {
     let first = |field: &str, count_max: usize, what: &str| {
         let all = items(&finding[field]);

@@ -59,7 +59,8 @@ async fn run(call: &Call<'_>) -> ToolResult {
     Ok(json!({"total": total, "items": found}))
 }
 
-/// Names or values in an answer of any of the three APIs. Attributes get their scope, as TraceQL wants them.
+/// Returns the names or values in a response from Loki's, Prometheus' or Tempo's API. Attributes are prefixed
+/// with their scope, as in TraceQL: `span.http.route`.
 fn texts_of(answer: &Value) -> impl Iterator<Item = String> {
     let values = items(&answer["tagValues"]).iter().map(|tag| &tag["value"]);
     let attributes = items(&answer["scopes"]).iter().flat_map(|scope| {

@@ -1,4 +1,5 @@
-//! Handles services that share a name but run in different places. Findings distinguish them with names such as `api (billing)`.
+//! Handles services that share a name but run in different environments, namespaces or clusters (their
+//! `Place`). Findings distinguish them with display names such as `api (billing)`.
 
 use crate::answer::{items, text_of};
 use crate::call::{Call, ToolResult};
@@ -34,7 +35,8 @@ pub fn place_of(labels: &Value) -> Place {
     })
 }
 
-/// Returns LogQL stages that drop the lines of other places than `place`.
+/// Returns LogQL stages that drop the log lines whose labels contradict `place`. Lines without such labels
+/// are kept.
 pub fn line_filters(place: &Place) -> String {
     let mut stages = String::new();
     for (part, value) in place.parts() {

@@ -58,7 +58,7 @@ pub fn alert_fields() -> Fields {
     ]
 }
 
-/// An alert of Prometheus' API.
+/// Converts an alert in the format of the Prometheus API to its short form.
 pub fn alert_json(alert: &Value) -> Value {
     let own = fields(&alert["labels"]).filter(|(name, _)| *name != "alertname");
     let mut short = json!({
@@ -76,7 +76,7 @@ pub fn alert_json(alert: &Value) -> Value {
     short
 }
 
-/// The alerts of the tenant's rules and of its Alertmanager, those that fire first.
+/// Returns the alerts of the tenant's rules and of its Alertmanager, with the firing alerts first.
 pub async fn active_alerts(call: &Call<'_>) -> ToolResult<Vec<Value>> {
     let answer = call.part("alerts", call.get("/prometheus/api/v1/alerts", &[]).await)?;
     let received = match call.get("/alertmanager/api/v2/alerts", &[]).await {
@@ -89,10 +89,15 @@ pub async fn active_alerts(call: &Call<'_>) -> ToolResult<Vec<Value>> {
     Ok(alerts)
 }
 
-/// Merges the alerts that the Alertmanager has `received` from other senders into `of_rules`, and marks the muted alerts.
+/// Merges the alerts that the Alertmanager has `received` into `of_rules`, the ruler's alerts, and marks the
+/// muted ones.
+///
+/// A received alert is the same as a firing alert of a rule if it has all of that alert's labels. If several
+/// match, the one with the most labels wins. An alert without a match comes from another sender and is
+/// appended.
 fn with_received(of_rules: &[Value], received: &[Value]) -> Vec<Value> {
     let mut positions = HashMap::new();
-    // The lists of label names that the alerts of each alert name have.
+    // For each alert name, the distinct sets of label names among its firing alerts.
     let mut name_lists = HashMap::<&str, BTreeSet<Vec<&str>>>::new();
     for (at, alert) in of_rules.iter().enumerate().filter(|(_, alert)| alert["state"] == "firing") {
         let names: Vec<&str> = fields(&alert["labels"]).map(|(name, _)| name).collect();

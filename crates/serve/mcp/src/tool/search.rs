@@ -1,4 +1,8 @@
-//! `search`: log lines with a text, as groups of similar ones.
+//! The `search` tool: finds log lines and groups similar ones.
+//!
+//! `queries` turns the arguments into LogQL, and `groups` fetches the newest matching lines. Lines share a
+//! group if they have the same service, exception type and `message_words`. Words with digits are ignored, so
+//! `order 17 failed` and `order 42 failed` fall into one group.
 
 use super::{Fields, Tool, namesakes};
 use crate::answer::lines::{self, Line};
@@ -96,7 +100,8 @@ async fn run(call: &Call<'_>) -> ToolResult {
     Ok(json!({"query": query, "lines": count, "groups": groups}))
 }
 
-/// LogQL for the lines of all levels. Each argument may be empty.
+/// Builds a LogQL query for the lines of `service` that match `text`, at any log level. An empty argument
+/// does not filter.
 pub fn selector(service: &str, text: &str) -> String {
     let mut query = match service {
         "" => "{service_name=~\".+\"}".to_owned(),
@@ -126,6 +131,8 @@ pub fn queries(lines: &str, level: &str, place: &str) -> Vec<String> {
     ]
 }
 
+/// Whether a line whose detected level is not an error level still reports an error, according to its
+/// exception labels or its text.
 fn is_error(line: &Line<'_>) -> bool {
     let is_given = |needed: Evidence| needed.is_given_by(&Exception::of_log(line.text, []));
     ["exception_type", "exception_message"].iter().any(|name| !line.label(name).is_empty())
@@ -185,8 +192,9 @@ pub async fn groups(
     Ok((lines.len(), groups.iter().map(|group| group_json(group)).collect()))
 }
 
-/// Returns the words that decide the group of a line: those of its message, error and level if it has a message field, and its
-/// HTTP status.
+/// Returns the words that decide the group of a line. If the line has a `msg` or `message` field, they come
+/// from the fields that `MESSAGE_FIELD` matches, otherwise from the whole line. An HTTP status counts as a
+/// further word.
 fn message_words(text: &str) -> Vec<String> {
     let (mut has_message, mut found) = (false, Vec::new());
     for field in MESSAGE_FIELD.iter().flat_map(|pattern| pattern.captures_iter(text)) {
@@ -207,8 +215,9 @@ fn message_words(text: &str) -> Vec<String> {
     found
 }
 
-/// Returns the words that lines with the same message have in common. Words with digits are dropped, because they are usually ids, times or
-/// amounts.
+/// Returns the words that lines with the same message have in common. Words with digits or `@` are dropped,
+/// because they are usually ids, times, amounts or addresses. In scripts without spaces, only the other
+/// characters of such a word are dropped.
 fn words(text: &str) -> Vec<String> {
     let text = unescaped(text);
     let words = text.split(|c: char| !c.is_alphanumeric() && !matches!(c, '-' | '_' | '.' | '@'));
@@ -227,7 +236,8 @@ fn unescaped(text: &str) -> Cow<'_, str> {
     })
 }
 
-/// Whether `c` is Thai, Lao, Burmese, Khmer, Japanese, Chinese or Korean, in which no space separates a number from the next word.
+/// Whether `c` is Thai, Lao, Burmese, Khmer, Japanese, Chinese or Korean, in which no space separates a
+/// number from the next word.
 fn is_written_without_spaces(c: char) -> bool {
     matches!(u32::from(c), 0x0E00..=0x0EFF | 0x1000..=0x109F | 0x1780..=0x17FF | 0x3040..=0x9FFF | 0xAC00..=0xD7AF)
 }

@@ -20,8 +20,8 @@ use wire::agents::{DetailProgress, DetailReport, DetailRequest};
 const LATE_ROWS_NS: i64 = 120 * SECOND_NS;
 /// Timeout for sending one portion of detail. The next response to a report starts a new attempt.
 const PORTION_TIMEOUT: Duration = Duration::from_secs(300);
-/// Maximum number of tenants for which a server is polled besides the client's own, and of requests for each
-/// tenant.
+/// Maximum number of tenants, besides the client's own, for which a server is polled for detail requests.
+/// `REQUESTS_MAX` limits the open requests of each tenant.
 const TENANTS_MAX: usize = 100;
 const REQUESTS_MAX: usize = 128;
 
@@ -37,7 +37,7 @@ pub struct DetailWork {
 #[derive(Clone, Debug)]
 struct OpenRequest {
     request: DetailRequest,
-    /// Position behind the records that were sent.
+    /// Position after the last record that was sent.
     next: Position,
     progress: DetailProgress,
     /// Whether the agent has at least once sent all the rows that it had for this request.
@@ -111,6 +111,7 @@ impl Client {
     /// Sends the next rows of a request. Returns whether there are no more at the moment.
     async fn send_portion(&self, detail: &Arc<Detail>, tenant: &str, mut open: OpenRequest) -> Result<bool> {
         let selection = DetailSelection::new(&open.request, &self.config, tenant)?;
+        // Rows can arrive late, so a request stays open until `LATE_ROWS_NS` after the end of its time range.
         let is_over = self.outbox.clock().now_ns()
             > open.request.end_ms.saturating_mul(MS_NS).saturating_add(LATE_ROWS_NS);
         let (log, from) = (detail.clone(), open.next);

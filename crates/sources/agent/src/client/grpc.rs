@@ -28,7 +28,8 @@ pub struct Channel {
     current: Mutex<Option<(Instant, reqwest::Client)>>,
 }
 
-/// Resolves the name in a certificate to the addresses of the endpoint.
+/// A DNS resolver that resolves `name`, the configured TLS server name, to the addresses of `host`, the
+/// endpoint.
 struct Alias {
     name: String,
     host: String,
@@ -50,13 +51,14 @@ impl Channel {
         Self { options, current: Mutex::default() }
     }
 
-    /// A call of the method at `url`, without headers and body.
+    /// Starts a request for the gRPC method at `url`, without headers and body.
     ///
     /// # Errors
     /// [`base::ErrorKind::Invalid`] for certificates that cannot be used.
     pub fn request(&self, url: &Url) -> Result<RequestBuilder> {
         let (mut named, name) = (url.clone(), &self.options.tls_config.server_name);
-        // Proxies choose the certificate and the backend by this name.
+        // Puts the TLS server name into the URL, because proxies choose the certificate and the backend by
+        // it. `Alias` makes the connection still go to the original host.
         if url.scheme() == "https" && !name.is_empty() && name.parse::<std::net::IpAddr>().is_err() {
             named
                 .set_host(Some(name))
@@ -95,6 +97,7 @@ async fn read(response: reqwest::Response) -> Result<Answer> {
     as_answer(head.status.as_u16(), head.headers, &message.into())
 }
 
+/// Maps a gRPC result to the equivalent HTTP response. `headers` include the trailers.
 fn as_answer(http_status: u16, mut headers: HeaderMap, body: &Bytes) -> Result<Answer> {
     let Some(code) = headers.get("grpc-status").and_then(|code| code.to_str().ok()?.parse::<u32>().ok())
     else {
@@ -141,10 +144,13 @@ fn as_answer(http_status: u16, mut headers: HeaderMap, body: &Bytes) -> Result<A
 
 /// Returns the delay of a `google.rpc.RetryInfo` in the details of `status`, rounded up to whole seconds.
 pub fn retry_seconds(status: &[u8]) -> Option<u64> {
+    // The field numbers are `Status.details` (3), `Any.type_url` (1), `Any.value` (2) and
+    // `RetryInfo.retry_delay` (1).
     let detail =
         messages(status, 3).find(|any| messages(any, 1).any(|url| url.ends_with(b"rpc.RetryInfo")))?;
     let delay = messages(messages(detail, 2).next()?, 1).next()?;
     let number = |field| values(delay, field).find_map(|value| value.varint("delay").ok()).unwrap_or(0);
+    // A `Duration` has seconds (1) and nanoseconds (2). Any nanoseconds add one second.
     Some(number(1).saturating_add(number(2).min(1)))
 }
 

@@ -7,7 +7,7 @@ use reqwest::Url;
 /// Path of Loki's push API.
 const PUSH_PATH: &str = "/loki/api/v1/push";
 
-/// Methods of gRPC for logs, metrics and traces.
+/// The gRPC method paths for logs, metrics and traces, in this order.
 const GRPC_PATHS: [&str; 3] = [
     "/opentelemetry.proto.collector.logs.v1.LogsService/Export",
     "/opentelemetry.proto.collector.metrics.v1.MetricsService/Export",
@@ -69,8 +69,8 @@ impl Addresses {
         Self::beside(lines, config)
     }
 
-    /// Returns the addresses for the case that the `url` in `config` names a server below a path prefix.
-    /// Returns `None` if the URL cannot mean that.
+    /// Returns the addresses that result if the path of `url` is a prefix: `https://host/logs` then gives
+    /// `https://host/logs/loki/api/v1/push`. Returns `None` if the URL cannot be a prefix.
     pub fn below_path(config: &ClientConfig) -> Option<Self> {
         let mut lines = parse_url(&config.url).ok().filter(|_| config.otlp_url.is_empty())?;
         let prefix = lines.path().trim_end_matches('/').to_owned();

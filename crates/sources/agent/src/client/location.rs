@@ -55,6 +55,8 @@ impl Client {
             let (at_given, at_below) = (request.target(&self.location.given), request.target(below));
             let has_worked =
                 |url: &reqwest::Url| self.working_targets.proof(url.as_str(), request.tenant()).is_some();
+            // A push of log lines can try both addresses itself. Other requests rely on an address that has
+            // worked before, or else on an empty push.
             if *at_below == below.lines {
                 return self.post_lines_to_either(below, request, body, timeout).await;
             } else if at_given == at_below || has_worked(at_given) {

@@ -113,7 +113,9 @@ impl OtlpFormat {
     }
 }
 
-/// Fields that lead from a request to resources, scopes and records, and on to the points of a metric.
+/// Protobuf field numbers for each nesting level of a request: resources, scopes, and records (log records,
+/// spans or metrics). A metric has two more: its data, with one number for each metric type, and its data
+/// points.
 const LEVELS: [&[u32]; 5] = [&[1], &[2], &[2], &[5, 7, 9, 10, 11], &[1]];
 
 /// Splits a request in two; `None` if it has a single log record, span or data point, or is damaged.

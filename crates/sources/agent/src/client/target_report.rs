@@ -25,6 +25,8 @@ impl Client {
         }
         // `Backoff` does not fit: the maximum changes with the answers, and jitter would exceed the interval that a report announces.
         let (mut pause, mut pause_max) = (FIRST_PAUSE.min(interval), interval);
+        // `takes_reports` is set once the server has accepted a report. `server_has_list` says that it holds
+        // a non-empty list, which an empty report must clear when the last scrape job is gone.
         let (mut takes_reports, mut server_has_list, mut last_status) = (false, false, StatusCode::OK);
         loop {
             tokio::time::sleep(pause.min(pause_max)).await;

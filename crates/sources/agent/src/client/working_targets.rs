@@ -1,4 +1,8 @@
-//! Remembers across restarts which addresses have accepted metrics or traces of a tenant. Each pair has an empty file.
+//! Remembers across restarts which addresses have accepted metrics or traces from a tenant. Each pair of
+//! address and tenant has an empty marker file.
+//!
+//! The client needs this to interpret a 404. If the address has worked before, the request is retried.
+//! Otherwise the server is assumed to accept only logs, and the data is dropped.
 
 use base::masked;
 use parking_lot::Mutex;

@@ -1,4 +1,4 @@
-//! The entrance to the graph for sources of metrics and traces.
+//! The entry point into the graph for sources that produce series or OTLP requests.
 
 use super::{Graph, Output, SeriesRow};
 use crate::outbox::{Delivery, Outbox, Protocol, SignalRequest};
@@ -15,18 +15,18 @@ use std::sync::Arc;
 use wire::WireError;
 use wire::series::Series;
 
-/// The graph with the routes of one source that has no log lines, or not only log lines.
+/// The graph, together with the route of each signal from one source.
 #[derive(Clone, Debug, Default)]
 pub struct GraphInput {
     graph: Arc<Graph>,
-    /// `None`: all servers.
+    /// `None` if the source has no `send_to`, which sends its data to all servers.
     routes: Option<PerSignal<Route>>,
     /// Attributes for the resources of metrics that do not have them yet.
     resource: BTreeMap<String, String>,
 }
 
 impl GraphInput {
-    /// The routes to the clients and steps that `to` names; without it to all servers.
+    /// Resolves the routes to the clients and steps that `to` names. Without `to`, data goes to all servers.
     ///
     /// # Errors
     /// The errors of [`Graph::route`].
@@ -172,7 +172,7 @@ impl GraphInput {
         delivery
     }
 
-    /// Spans that the receiver has not sampled, as [`Graph::unsampled`] returns them.
+    /// Prepares the spans that the receiver has not sampled for their servers. See [`Graph::unsampled`].
     pub fn unsampled(&self, requests: Vec<SignalRequest>, now_ns: i64) -> Vec<(SignalRequest, Servers)> {
         match &self.routes {
             Some(routes) => self.graph.unsampled(&routes.traces, requests, now_ns),

@@ -1,4 +1,4 @@
-//! Log records of OTLP as lines, as Loki stores them.
+//! Converts OTLP log records to log lines, as Loki stores them.
 
 use crate::entry::Entry;
 use limits::OtlpConfig;
@@ -10,7 +10,8 @@ use wire::otlp::rules::AttributeRules;
 use wire::otlp::translate::to_push;
 use wire::push::{MISSING_TS_NS, MetadataPair};
 
-/// The lines of a push.
+/// Converts a decoded push to entries. A line without a timestamp gets `now_ns` plus its index in the stream,
+/// which keeps the order.
 pub fn of_push(push: &wire::Push<'_>, tenant: Option<&Tenant>, now_ns: i64) -> Vec<Entry> {
     let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
     let mut entries = Vec::with_capacity(push.entry_count());

@@ -13,7 +13,8 @@ use otel_processors::ottl::body;
 use std::borrow::Cow;
 use wire::otlp::value::{AnyValue, KeyValue};
 
-/// Attributes that say which others become labels, which format lines have, and which tenant gets them.
+/// Hints: attributes that control the conversion. They list the attributes that become labels, choose the
+/// line format, and name the attribute that holds the tenant.
 pub const ATTRIBUTE_LABELS: &str = "loki.attribute.labels";
 const RESOURCE_LABELS: &str = "loki.resource.labels";
 const FORMAT: &str = "loki.format";
@@ -80,6 +81,9 @@ impl LokiExporter {
         entries
     }
 
+    /// Converts one record. Its fields are read by their numbers in OTLP's `LogRecord`: 1 is the time, 2 the
+    /// severity number, 3 the severity text, 8 the flags, 9 the trace id, 10 the span id and 11 the observed
+    /// time.
     fn line<'p>(
         &self,
         resource: &Attributes<'p>,
@@ -116,6 +120,7 @@ impl LokiExporter {
             }
         }
         let ts_ns = [record.number(1), record.number(11)].into_iter().find(|time| *time != 0);
+        // The hint does not hold the tenant itself, but the name of the attribute that does.
         let tenant = find(TENANT).and_then(|name| Tenant::new(&find(&name)?).ok());
         Entry { tenant, ..Entry::new(ts_ns.map_or(now_ns, |time| time as i64), line, &labels.build()) }
     }
@@ -142,6 +147,8 @@ impl LokiExporter {
             ("instance", text_at(resource, "service.instance.id")),
         ];
         let mut labels: Vec<(Cow<'static, str>, String)> = defaults.into_iter().filter_map(default).collect();
+        // Each tuple has the attributes that may hold a hint, the hint, and the attributes in which the names
+        // that it lists are looked up.
         for (holder, hint, list) in [
             (resource, RESOURCE_LABELS, resource),
             (attributes, RESOURCE_LABELS, resource),
@@ -159,6 +166,7 @@ impl LokiExporter {
     }
 }
 
+/// Returns the name of an OTLP severity number: 9 is `INFO`, 10 is `INFO2` and 13 is `WARN`.
 fn level(severity: u64) -> Option<String> {
     let at = usize::try_from(severity.checked_sub(1)?).ok()?;
     Some([*LEVELS.get(at / 4)?, ["", "2", "3", "4"][at % 4]].concat())

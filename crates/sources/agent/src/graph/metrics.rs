@@ -1,4 +1,14 @@
-//! Series of Prometheus as metrics of OTLP.
+//! Converts Prometheus series to OTLP metrics.
+//!
+//! Prometheus spreads one metric over several series, such as `latency_bucket`, `latency_sum` and
+//! `latency_count`, whereas OTLP has a single data point for them. The steps are:
+//!
+//! - `of_series` groups the series into resources by `job` and `instance`, and into scopes by their
+//!   `otel_scope_*` labels.
+//! - `families` groups them by metric (`family_of`), and collects the parts of each point by labels and time.
+//! - `Family::metrics` writes each metric, setting its fields by their protobuf numbers.
+//!
+//! The module `native` converts native histograms.
 
 mod native;
 mod origin;
@@ -20,11 +30,13 @@ const GAUGE: u32 = 5;
 const SUM: u32 = 7;
 const HISTOGRAM: u32 = 9;
 const SUMMARY: u32 = 11;
+/// OTLP's value for cumulative aggregation temporality.
 const CUMULATIVE: u64 = 2;
 /// Labels that become attributes of the resource, or parts of the name.
 const OWN_LABELS: [&str; 3] = ["__name__", "job", "instance"];
 /// Beginning of the labels that describe the scope.
 const SCOPE_PREFIX: &str = "otel_scope_";
+/// OTLP's data point flag for "no recorded value", which corresponds to a staleness marker.
 const NO_VALUE: u64 = 1;
 
 /// Labels and time of a point.
@@ -153,7 +165,8 @@ fn family_of<'r>(row: &'r SeriesRow, guessed: &BTreeMap<&str, Kind>) -> (&'r str
     }
 }
 
-/// The exemplars of a series as messages of OTLP.
+/// Encodes the exemplars of a series as OTLP `Exemplar` messages. Field 2 is the time, 3 the value, 4 the
+/// span id, 5 the trace id, and 7 holds the other labels.
 fn exemplars(row: &SeriesRow) -> impl Iterator<Item = FieldContent<'static>> {
     row.exemplars.iter().map(|(ts_ms, value, labels)| {
         let mut out = Vec::new();
@@ -175,12 +188,15 @@ fn exemplars(row: &SeriesRow) -> impl Iterator<Item = FieldContent<'static>> {
     })
 }
 
+/// Groups the series with float samples by the metric to which they belong.
 fn families<'r>(rows: &[&'r SeriesRow], options: MetricOptions) -> Families<'r> {
     let (guessed, mut families) = (guessed_kinds(rows), Families::new());
     for row in rows.iter().filter(|row| !row.floats.is_empty()) {
         let (base, kind) =
             if options.ignores_metadata { (row.name(), Kind::Gauge) } else { family_of(row, &guessed) };
         let end = &row.name()[base.len()..];
+        // A `_created` series yields no points. It gives the start time to a family that has already been
+        // seen.
         if end == "_created" {
             let name = [base, if kind == Kind::Counter { "_total" } else { "" }].concat();
             if let Some(family) = families.get_mut(name.as_str()) {
@@ -224,6 +240,8 @@ fn families<'r>(rows: &[&'r SeriesRow], options: MetricOptions) -> Families<'r> 
     families
 }
 
+/// Creates a data point with its attributes and time. `form` is an index into `POINTS`: 0 for a number, 1 for
+/// a histogram, 2 for an exponential histogram and 3 for a summary.
 fn point(
     form: usize,
     labels: impl Iterator<Item = (impl AsRef<str>, impl AsRef<str>)>,
@@ -245,6 +263,8 @@ fn packed(values: impl Iterator<Item = u64>) -> Option<FieldContent<'static>> {
 }
 
 impl Family<'_> {
+    /// Builds the OTLP metric; `None` if it has no points. In a number point, field 2 is the start time, 4
+    /// the value, 5 an exemplar and 8 the flags.
     fn metrics(self, name: &str, options: MetricOptions) -> Option<Record<'static>> {
         let mut points: Vec<Record<'static>> = Vec::new();
         let start = |labels: &Vec<_>| self.starts.get(labels).copied().map(FieldContent::Fixed64);
@@ -289,6 +309,8 @@ impl Family<'_> {
 }
 
 impl Parts {
+    /// Builds a histogram or summary point. Field 4 is the count, 5 the sum, and 6 the bucket counts or
+    /// quantiles. A histogram also has bounds (7) and exemplars (8).
     fn point(mut self, kind: Kind, labels: Vec<(&str, &str)>, ts_ms: i64) -> Record<'static> {
         self.values.sort_by(|left, right| left.0.total_cmp(&right.0));
         let is_histogram = kind == Kind::Histogram;

@@ -1,4 +1,5 @@
-//! Lines as log records of OTLP. Labels and metadata become attributes, and a hint says which of them are labels.
+//! Converts log lines to OTLP log records. Labels and metadata become attributes, and the attribute
+//! `loki.attribute.labels` lists those that were labels.
 
 use super::loki_exporter::ATTRIBUTE_LABELS;
 use crate::entry::Entry;
@@ -31,6 +32,7 @@ fn record(entry: &Entry, now_ns: i64) -> Record<'static> {
     let mut record = Record::new(&LOG);
     let mut body = Vec::new();
     put_value(&mut body, &text(&entry.line));
+    // Field 1 is the time, 5 the body and 11 the observed time.
     record.set_field(1, Some(FieldContent::Fixed64(entry.ts_ns as u64)));
     record.set_field(5, Some(FieldContent::Bytes(body.into())));
     record.set_field(11, Some(FieldContent::Fixed64(now_ns as u64)));

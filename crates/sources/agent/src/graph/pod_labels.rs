@@ -1,4 +1,5 @@
-//! The step `pod_labels`: gives series the labels and annotations of the pod that their labels `namespace` and `pod` name.
+//! The `pod_labels` step, which adds a pod's labels and annotations to its series. The series labels
+//! `namespace` and `pod` identify the pod.
 
 use super::SeriesRow;
 use base::{Error, Result};
@@ -20,7 +21,7 @@ struct PodLabelSettings {
     wait_for_pod: bool,
 }
 
-/// Adds facts about pods to series.
+/// Adds the configured pod labels and annotations to series.
 #[derive(Debug)]
 pub struct PodLabels {
     pods: PodTable,

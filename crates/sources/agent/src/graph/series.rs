@@ -297,6 +297,7 @@ impl SeriesOptions {
 #[derive(Debug)]
 pub struct SeriesRules {
     rules: Vec<Relabeling>,
+    /// Cache from original labels to the relabelled ones; `None` if the series is dropped.
     results: Mutex<HashMap<Labels, Option<Labels>>>,
 }
 

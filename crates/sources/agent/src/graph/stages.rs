@@ -1,4 +1,5 @@
-//! Processors of the type `stages` for lines that come out of other processors. Sources of lines have their own copies of these stages.
+//! Runs `stages` processors on the log lines that come out of other processors. One instance is shared by all
+//! senders. A source of log lines has its own copy of these stages instead.
 
 use super::{Graph, Output, Step};
 use crate::entry::Entry;
@@ -7,7 +8,7 @@ use crate::outbox::{Delivery, Intake, Outbox};
 use crate::stage::{Flush, Pipeline};
 use parking_lot::Mutex;
 
-/// Kind of processors in the keys of held lines.
+/// The `kind` that marks a processor in the outbox keys of held lines.
 pub const HELD_KIND: &str = "processor";
 
 /// Lock guard for passing lines through shared stages; `None` if no lock is needed. See [`Graph::turn`].
@@ -101,7 +102,8 @@ impl Graph {
         }
     }
 
-    /// Continues with the lines that stages held when an earlier process was killed. Must come before the start of sources.
+    /// Restores the lines that stages held when an earlier process was killed. Must run before the sources
+    /// start.
     pub async fn restore(&self, outbox: &Outbox, intake: &Intake, now_ns: i64) {
         let (mut out, mut entries) = (Output::default(), Vec::new());
         for stages in self.shared_stages() {

@@ -5,7 +5,7 @@ use crate::outbox::{Delivery, Intake, Outbox, SignalRequest};
 use crate::route::{Route, Servers};
 
 impl Graph {
-    /// Has `outbox` look for references to traces, if a step keeps referenced traces.
+    /// Makes `outbox` collect references to traces, if a sampling step keeps referenced traces.
     pub fn watch_references(&self, outbox: &Outbox) {
         for node in &self.nodes {
             if let Step::Sampling(sampling) = &node.step {

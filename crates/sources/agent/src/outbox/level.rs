@@ -16,7 +16,7 @@ pub enum LevelClass {
     Warning = 2,
 }
 
-/// Number of ranks.
+/// Number of ranks: three importances times three level classes.
 pub const RANKS: u8 = 9;
 
 /// Bytes at the start of a line in which its level is searched.

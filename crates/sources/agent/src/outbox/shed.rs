@@ -1,4 +1,8 @@
-//! Makes room in a full outbox: removes the oldest of the least important lines.
+//! Makes room in a full outbox by dropping the oldest of the least important data.
+//!
+//! Each line has a rank from `level::rank`, and a request ranks like an info line of its source.
+//! `SegmentRanks::shed` starts with rank 0 and rewrites the segments without it, oldest first. It moves on to
+//! the next rank only if the outbox is still too large.
 
 use super::level::{self, LevelClass, RANKS, class_of};
 use super::record::{Content, Importance, Record};

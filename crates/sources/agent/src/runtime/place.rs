@@ -69,6 +69,8 @@ impl OutboxPlace {
         existing.or_else(|| folders().find(|folder| is_suitable(folder)).map(place_in))
     }
 
+    /// Chooses `separate` if `usual` belongs to another agent, or if `separate` exists already. Otherwise
+    /// chooses `usual`.
     fn select(usual: PathBuf, separate: PathBuf, owner: &str, is_taken: bool) -> Self {
         let owner = Some(owner.to_owned());
         if is_taken || separate.exists() {

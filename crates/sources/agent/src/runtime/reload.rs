@@ -102,6 +102,7 @@ fn only_adds_clients(state: &State, checked: &CheckedParts) -> bool {
 }
 
 impl Agent {
+    /// Validates a configuration and builds its new sources and clients, without starting them.
     pub(super) fn prepare(
         &self,
         state: &State,
@@ -163,6 +164,8 @@ impl Agent {
         })
     }
 
+    /// Puts a prepared reload into effect: stops the obsolete sources, changes the clients, replaces the
+    /// graph, and starts the new sources, in this order.
     pub(super) async fn commit(&self, state: &mut State, reload: Reload) {
         let Reload { config, checked, new_sources, new_clients, destinations, membership, served_prober } =
             reload;

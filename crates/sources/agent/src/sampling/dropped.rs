@@ -1,5 +1,5 @@
-//! Dropped spans, which are held for a while because an error line or an exemplar may still point to their trace, or a later span
-//! may make the sampler keep it.
+//! Holds dropped spans for a while, because an error line or an exemplar may still point to their trace, or a
+//! later span may make the sampler keep it.
 //!
 //! A reference never changes a verdict. The spans are sent marked as unsampled, so sampling weights do not
 //! depend on when the reference arrives.
@@ -20,7 +20,7 @@ pub struct DroppedSpans {
     memory: ByteSize,
     requests: VecDeque<DroppedRequest>,
     bytes: u64,
-    /// Traces of which the sampler has kept spans. They count as referenced, but only for this sampler.
+    /// Traces from which the sampler has kept spans. They count as referenced, but only for this sampler.
     kept: TraceReferences,
 }
 
@@ -29,7 +29,8 @@ struct DroppedRequest {
     request: SignalRequest,
     /// Sorted keys of the traces that may still be sent.
     keys: Vec<u64>,
-    /// Version of the references with which `keys` were compared.
+    /// Version of the references at the last comparison with `keys`. The request is skipped until the version
+    /// changes.
     version: u64,
     dropped_ns: i64,
     spans: u64,
@@ -102,6 +103,8 @@ impl DroppedSpans {
             }
         }
         while let Some(oldest) = self.requests.front() {
+            // A request expires only after it has been compared with the current references, which
+            // `ROUND_BYTES` can delay.
             let is_over =
                 now_ns.saturating_sub(oldest.dropped_ns) >= self.wait.ns() && oldest.version == version;
             if !is_over && self.bytes <= self.memory.0 {

@@ -63,7 +63,8 @@ impl Shares {
         })
     }
 
-    /// Decides on an ordinary trace.
+    /// Decides on an ordinary trace by the hash of its id. With a share of 0.1, the buckets 0 to 999 are
+    /// kept.
     fn draw(&mut self, key: TraceKey, trace_id: &[u8]) -> Verdict {
         let shares = (self.share * SHARES as f64) as u64;
         let draw = || {

@@ -18,7 +18,7 @@ const QUEUE_BYTES: u32 = 8 << 20;
 /// Interval between syncs. Records survive `kill -9` immediately, but a power failure only after this time.
 const SYNC_INTERVAL: Duration = Duration::from_secs(1);
 
-/// Log of spans that wait for a decision.
+/// The WAL with the spans that wait for a sampling decision.
 pub struct WaitingSpans {
     wal: Wal,
     has_records: AtomicBool,

@@ -172,7 +172,7 @@ async fn read_optional(
     }
 }
 
-/// Passes all lines of `input` on.
+/// Passes all lines of `input` to the job, with strictly increasing timestamps.
 async fn read(
     input: impl AsyncRead + Unpin,
     source: SourceId,

@@ -128,6 +128,8 @@ impl ContainerSampler {
         let mut labels = self.labels.clone();
         labels.set("id", &cgroup.path);
         match (&cgroup.kind, pods) {
+            // The root cgroup and system services have this kind, and are measured only if `other_cgroups`
+            // matches them.
             (CgroupKind::Other, _) => self.other_cgroups.matches(&cgroup.path).then_some(())?,
             (CgroupKind::Pod { uid, .. }, Some(pods)) => pods.add_pod(&mut labels, uid)?,
             (CgroupKind::Pod { .. }, None) => {}

@@ -1,4 +1,10 @@
 //! Reads the logs of containers over the Docker API. Each container has a [`Reader`].
+//!
+//! `DockerSource::run` loops over three sets of containers: `wanted` has those that discovery reports,
+//! `active` those with a reader, and `idle` the positions of those without one. Each round sends changed
+//! labels to the active readers, or `None` if the container is no longer wanted, and starts readers for new
+//! containers. A reader that ends moves its position to `idle`, where it stays until the container is
+//! removed.
 
 mod api;
 pub mod frames;
@@ -204,6 +210,7 @@ impl DockerSource {
         containers
     }
 
+    /// Deletes the positions of idle containers that Docker has removed.
     async fn forget_removed(&self, idle: &mut HashMap<String, Cursor>, job: &Job, stop: &mut Stop) {
         let ids: Vec<String> = idle.keys().cloned().collect();
         for id in ids {

@@ -113,6 +113,7 @@ impl Driver {
             return self.run_with_retries(&job, stop).await;
         }
         job.restore().await;
+        // Dropping `running` sets `ended`, which stops the timers when the source has ended.
         let (running, mut ended) = Stop::new();
         let source = async {
             self.run_with_retries(&job, stop).await;

@@ -81,6 +81,8 @@ async fn run(
     Ok(())
 }
 
+/// Sends new events until `stop` is set or this agent loses the election. The stored position is the highest
+/// resource version that was sent.
 async fn follow(
     events: &ClusterEvents,
     config: &KubernetesEventsConfig,
@@ -118,7 +120,7 @@ async fn follow(
     }
 }
 
-/// The line of an event; `None` if a rule of relabelling drops it.
+/// Formats an event as a log line; `None` if a relabelling rule drops it.
 fn entry(
     event: &Value,
     config: &KubernetesEventsConfig,

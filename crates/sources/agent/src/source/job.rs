@@ -271,14 +271,16 @@ impl Job {
         is_taken && stored.await.is_ok()
     }
 
+    /// Takes the graph's lock (`Graph::turn`) only if some of the lines are routed through steps.
     async fn turn_for(&self, delivery: &Delivery) -> Turn<'_> {
         let has_steps =
             delivery.entries.iter().any(|entry| entry.route.as_ref().is_some_and(|route| route.has_steps()));
         if has_steps { self.graph().turn().await } else { None }
     }
 
-    /// Applies the shared limits, and gives equal log lines distinct timestamps, since servers would drop
-    /// them as duplicates. Also returns the pause that the limits require.
+    /// Applies the shared limits, gives equal log lines distinct timestamps so that servers do not drop them
+    /// as duplicates, and passes the delivery through the graph. Also returns the pause that the limits
+    /// require.
     fn prepare(&self, mut delivery: Delivery) -> (Delivery, Duration) {
         delivery.importance = self.importance;
         let pause = self.context.limits.apply(&mut delivery.entries);

@@ -134,12 +134,14 @@ async fn report_errors(
     }
 }
 
-/// Returns the cursor behind which reading continues: the agent's own, or else Promtail's unless that is older than `max_age`.
+/// Returns the cursor after which reading continues: the agent's own, or else Promtail's unless that is older
+/// than `max_age`.
 async fn last_cursor(config: &JournalConfig, job: &Job) -> Option<String> {
     if let Some(own) = job.positions(NAME).remove(NAME) {
         return Some(own);
     }
     let cursor = job.imported().journal_cursors.get(&job.name)?;
+    // The field `t=` of a cursor holds the entry's time, as hexadecimal Unix microseconds.
     let micros =
         i64::from_str_radix(cursor.split(';').find_map(|field| field.strip_prefix("t="))?, 16).ok()?;
     if micros < job.clock.now_ns().saturating_sub(config.max_age.ns()) / 1000 {
@@ -236,7 +238,8 @@ async fn read(child: &mut Child, journal: &Journal, job: &Job, stop: &mut Stop) 
     }
 }
 
-/// The line of an entry; `None` if a rule of relabelling drops it.
+/// Converts a journal entry to a log line; `None` if a relabelling rule drops it, or it has no valid
+/// timestamp.
 fn entry(
     fields: &Map<String, Value>,
     json: String,

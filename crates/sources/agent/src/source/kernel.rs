@@ -74,7 +74,7 @@ pub fn number(path: impl AsRef<Path>) -> Option<f64> {
     }
 }
 
-/// The number with these digits.
+/// Parses hexadecimal digits without a prefix.
 pub fn hexadecimal(digits: &str) -> Option<f64> {
     u64::from_str_radix(digits, 16).ok().map(|number| number as f64)
 }
@@ -118,7 +118,7 @@ pub fn numbered(folder: impl AsRef<Path>, prefix: &str) -> Vec<(String, PathBuf)
     entries(folder).into_iter().filter_map(with_number).collect()
 }
 
-/// A setting that chooses names by a regular expression. An empty one matches nothing.
+/// A setting that selects names by a regular expression. An empty expression matches nothing.
 #[derive(Clone)]
 pub struct NamePattern(Option<GoRegex>);
 

@@ -1,5 +1,9 @@
-//! Receives the same pushes as a server: OTLP, Jaeger and Zipkin spans, samples and log lines. Logs are converted to lines.
-//! Metrics and traces are forwarded, traces always as OTLP.
+//! Receives the same pushes as a server: OTLP, Jaeger and Zipkin spans, samples and log lines.
+//!
+//! `receive` skips discarded signals and retries. `accept` converts logs to lines, unless they are in OTLP
+//! and the receiver has a `send_to`. Everything else becomes a request (`requests::of_push`), traces always
+//! in OTLP. `store` first distributes spans among the sampling group, if there is one, and then passes them
+//! to the tail sampler. Other requests go straight to the graph and the outbox.
 
 mod auth;
 mod group;

@@ -209,6 +209,8 @@ fn of_job(
     Ok(plans)
 }
 
+/// Returns the plans of all sources that are not entries of `scrape_configs`, with one result for each kind
+/// of section and each entry of `sources`.
 fn outside_jobs(config: &AgentConfig) -> impl Iterator<Item = Result<Vec<SourcePlan>>> {
     let sections = KINDS.iter().filter_map(move |kind| {
         let Kind::Section(kind, read) = *kind else { return None };

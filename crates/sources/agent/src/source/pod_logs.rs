@@ -100,11 +100,13 @@ struct Log {
     /// `NAMESPACE/POD/CONTAINER`, its name in the status.
     name: String,
     labels: Labels,
-    /// The channel that notifies the reader of changes, or the time at which the container disappeared.
+    /// `Ok` has the channel that notifies the reader of changes. `Err` has the time at which the container
+    /// disappeared.
     container: Result<watch::Sender<LoggingContainer>, Instant>,
     reader: AbortHandle,
     /// Position after the last line that was read.
     position: Position,
+    /// The position that was last sent to the outbox.
     stored: Position,
     has_failed: bool,
     has_ended: bool,
@@ -165,6 +167,9 @@ impl<'a> Follower<'a> {
                     Some(error) => self.job.note_error(KIND, &error),
                     None => {
                         self.job.sources.remove(&self.job.name, KIND);
+                        // The list of pods has no error, so the positions that no container has claimed are
+                        // obsolete. Containers that appear later are read from their start, even with
+                        // `start_at_end`.
                         forget(self.job, std::mem::take(&mut stored)).await;
                         start = Position::default();
                     }

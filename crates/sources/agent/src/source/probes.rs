@@ -1,4 +1,4 @@
-//! Probes of the targets in the configuration, at regular times.
+//! Probes the configured targets at regular intervals.
 
 use super::Source;
 use super::job::Job;
@@ -131,7 +131,8 @@ struct Probes {
     prober: Arc<Prober>,
 }
 
-/// Every reload restarts these sources, because the file with their modules may have changed.
+/// Returns a plan for each probe section. Every reload restarts these sources, because the file with their
+/// modules may have changed.
 pub(super) fn plans(config: &AgentConfig) -> Result<Vec<SourcePlan>> {
     if config.probes_jobs.iter().any(|section| section.serve) {
         return Err(Error::invalid(

@@ -165,7 +165,8 @@ pub async fn serve(address: &str, router: Router, allowed: AllowedOrigins, job: 
     serve_with_tls(address, None, router, allowed, job, stop).await;
 }
 
-/// The address to bind for `address`. Clients expect `localhost` on IPv4, even if the resolver lists `::1` first.
+/// Returns the address to bind for `address`. `localhost` becomes the loopback address, because clients
+/// expect it on IPv4 even if the resolver lists `::1` first.
 pub fn bind_address(address: &str) -> String {
     let port = address.strip_prefix("localhost:").and_then(|port| port.parse().ok());
     port.map_or_else(|| address.to_owned(), |port| SocketAddr::new(listen::loopback(), port).to_string())

@@ -63,6 +63,8 @@ impl Source for ReceiverCreator {
     }
 }
 
+/// Stops the running sources that `objects` no longer need, or whose settings have changed, and then starts
+/// the missing ones.
 async fn reconcile(job: &Job, objects: &[Arc<DiscoveredObject>], running: &mut Running, output: &JobOutput) {
     let mut wanted = BTreeMap::new();
     for object in objects {

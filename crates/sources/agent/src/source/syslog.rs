@@ -60,8 +60,8 @@ pub fn check(config: &SyslogConfig) -> Result<()> {
     }
 }
 
-/// Encryption of connections; `None` if it is not set. With CAs, every client needs a certificate unless `client_auth_type`
-/// says otherwise.
+/// Opens the TLS settings; `None` without TLS. If a client CA is set, every client needs a certificate unless
+/// `client_auth_type` says otherwise.
 fn tls(config: &SyslogConfig) -> Result<Option<PortTls>> {
     let tls = &config.tls_config;
     let has_authorities = !tls.client_ca_file.is_empty() || !tls.client_ca.is_empty();
@@ -216,7 +216,7 @@ impl Receiver {
         self.job.send(&self.config.listen_address, entries, None).await;
     }
 
-    /// The line of a message; `None` if it has no text or a rule of relabelling drops it.
+    /// Converts a message to a log line; `None` if it has no text or a relabelling rule drops it.
     fn entry(&self, text: &str, peer: SocketAddr, read_ns: i64) -> Option<Entry> {
         let message = if self.is_raw() { message::parse_raw(text) } else { parse(text) };
         let address = peer.ip().to_string();

@@ -1,4 +1,4 @@
-//! Answers of EC2, as far as they matter here. What is missing in an answer is empty.
+//! The parts of EC2's XML responses that discovery uses. Missing elements get empty values.
 
 use serde::Deserialize;
 

@@ -16,7 +16,7 @@ struct Addresses<'a> {
     attached: &'a KubernetesMetadataConfig,
     /// Labels of all targets.
     common: MetaLabels,
-    /// Pods behind the addresses, with the ports that are targets already.
+    /// The pods behind the addresses, by `NAMESPACE/NAME`, each with the ports that already have a target.
     pods: BTreeMap<String, (Value, Vec<Value>)>,
     found: Vec<Labels>,
 }
@@ -87,7 +87,8 @@ fn is_foreign(cluster: &Cluster, address: &Value) -> bool {
         .is_foreign(pod.as_ref().map_or(address["nodeName"].as_str().unwrap_or_default(), |pod| &pod.node))
 }
 
-/// Whether a slice only repeats the pods of another one with their addresses of the other family.
+/// Whether `slice` belongs to the second IP family of a dual-stack service. It then lists the same pods as
+/// the slice of the first family.
 fn is_second_family(service: &Value, slice: &Value) -> bool {
     let first = &service["ipFamilies"][0];
     let has_both =

@@ -52,7 +52,7 @@ pub fn items(value: &Value) -> impl Iterator<Item = &Value> {
     value.as_array().into_iter().flatten()
 }
 
-/// Containers of a pod, and whether they run only at its start.
+/// Returns the containers of a pod, each with whether it is an init container.
 pub fn containers(pod: &Value) -> impl Iterator<Item = (&Value, bool)> {
     let others = items(&pod["spec"]["containers"]).map(|container| (container, false));
     others.chain(items(&pod["spec"]["initContainers"]).map(|container| (container, true)))
@@ -125,7 +125,8 @@ impl Cluster {
         pods.iter().flat_map(|pod| self.pod(&pod.unpack(), attached)).collect()
     }
 
-    /// Whether the labels of an object, or of the service of endpoints, meet all requirements.
+    /// Whether the labels of `object` meet all `requirements`. For `Endpoints` and an `EndpointSlice`, the
+    /// labels of their service are tested instead.
     fn is_chosen(&self, role: Role, object: &PackedObject, requirements: &[LabelRequirement]) -> bool {
         let service = match role {
             _ if requirements.is_empty() => return true,
@@ -133,6 +134,8 @@ impl Cluster {
             Role::EndpointSlice => Some(object.labels.get("kubernetes.io/service-name").unwrap_or_default()),
             _ => None,
         };
+        // `None` means that the object itself is tested, and `Some(None)` that its service is unknown, which
+        // counts as having no labels.
         let service = service.map(|name| self.packed(Resource::Services, &object.namespace, name));
         let selected = service.as_ref().map_or(Some(object), Option::as_deref);
         requirements.iter().all(|requirement| {

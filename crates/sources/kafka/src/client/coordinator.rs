@@ -9,7 +9,7 @@ use rand::seq::{IndexedRandom as _, SliceRandom as _};
 use std::time::Duration;
 use tokio::time::timeout;
 
-/// Brokers that are queried; enough to outvote one.
+/// Number of brokers that are queried. Three are enough to outvote one with a stale answer.
 const VOTERS: usize = 3;
 /// How long to wait for another broker to confirm an answer.
 const CONFIRMATION_TIME: Duration = Duration::from_secs(2);
@@ -28,6 +28,7 @@ impl Client {
                 Ok(Some(Ok(address))) if answers.contains(&address) => return Ok(address),
                 Ok(Some(Ok(address))) => answers.push(address),
                 Ok(Some(Err(error))) => _ = first_error.get_or_insert(error),
+                // Until the first answer has arrived, the timeout does not end the wait.
                 Err(_) if answers.is_empty() => {}
                 Ok(None) | Err(_) => break,
             }

@@ -6,7 +6,8 @@ use std::collections::VecDeque;
 use std::io;
 use std::path::{Path, PathBuf};
 
-/// Files and bytes that are kept for a group. Beyond them the oldest files are removed.
+/// Maximum number of files, and their maximum total size, for one group. Beyond these limits the oldest files
+/// are removed.
 const FILES_MAX: usize = 1000;
 const BYTES_MAX: u64 = 256 << 20;
 

@@ -22,7 +22,7 @@ const TIME: u32 = 1;
 const BODY: u32 = 5;
 const OBSERVED_TIME: u32 = 11;
 
-/// Neighbouring records of a partition with the same encoding and tenant. There is at least one.
+/// One or more consecutive records from a partition that have the same encoding and tenant.
 pub struct Delivery<'d> {
     /// Name of the topic.
     pub topic: &'d str,
@@ -34,7 +34,7 @@ pub struct Delivery<'d> {
     pub signal: Signal,
     /// Format of the values.
     pub encoding: Encoding,
-    /// Tenant of the consumer, or else of the records.
+    /// The consumer's configured tenant, or else the tenant that the records name.
     pub tenant: Option<&'d Tenant>,
     /// The records.
     pub records: &'d [Record],
@@ -60,7 +60,8 @@ impl Delivery<'_> {
         }
     }
 
-    /// Time of a line in `record` that has none of its own, in Unix nanoseconds.
+    /// Returns the timestamp, in Unix nanoseconds, for a line in `record` that has none of its own. It comes
+    /// from the `trefoil-time-ns` header, or else from the record's time, or else from the clock.
     pub fn time_ns(&self, record: &Record) -> i64 {
         let written =
             record.header(TIME_HEADER).and_then(|text| std::str::from_utf8(&text).ok()?.parse().ok());
@@ -151,16 +152,19 @@ impl Delivery<'_> {
         message
     }
 
-    /// The part of the message that `record` makes.
+    /// Converts one record to its part of the message. Where parts can be merged, the result is an
+    /// uncompressed protobuf request, and OTLP log records without a time get that of the Kafka record.
     fn part(&self, record: &Record) -> Result<Bytes, PushError> {
         let value = &record.value;
         let part: Bytes = match (self.encoding, self.signal) {
             (encoding, signal) if !Self::can_merge(encoding, signal) => return Ok(value.clone()),
             (Encoding::OtlpJson, Signal::Line) => json_to_proto::logs(value)?.into(),
             (Encoding::OtlpJson, Signal::Sample) => json_to_proto::metrics(value)?.into(),
+            // A value that does not look like plain protobuf is assumed to be compressed with snappy.
             (Encoding::Loki | Encoding::Prometheus, _) if check_request(value).is_err() => {
                 unpack(Some(Compression::Snappy), value, MESSAGE_BYTES_MAX)?
             }
+            // The value is a single span, which is wrapped in a batch and a request.
             (Encoding::JaegerProto, _) => {
                 let mut request = Vec::new();
                 put_message(&mut request, 1, |batch| put_bytes(batch, 1, value));

@@ -134,6 +134,8 @@ impl Session<'_> {
         }
     }
 
+    /// Handles the fetch result of one partition. Stores its records or, if the offset is out of range, moves
+    /// the position into the partition's current range.
     async fn accept(&self, address: &str, partition: &Partition, fetched: PartitionData) -> Result<()> {
         let id = &partition.id;
         if fetched.code != Code::OFFSET_OUT_OF_RANGE {
@@ -200,7 +202,8 @@ impl Session<'_> {
         Ok(())
     }
 
-    /// The outer error concerns the broker, and the inner error concerns the partition.
+    /// Returns the offset at one `end` of a partition. The outer error concerns the broker, and the inner
+    /// error concerns the partition.
     async fn offset_at(&self, address: &str, partition: &Partition, end: End) -> Result<Result<i64>> {
         let answer = self.consumer.client.call(address, &ListOffsets(&[(partition.id.clone(), end)])).await?;
         let (code, offset) = answer.first().map_or((Code::UNKNOWN_TOPIC, 0), |(_, found)| *found);

@@ -2,7 +2,8 @@
 
 use crate::protocol::{NO_EPOCH, Position};
 
-/// Text that says how far `session` has stored a partition.
+/// Formats how far `session` has stored a partition, as `SESSION OFFSET EPOCH` with the session in
+/// hexadecimal.
 pub fn position_text(session: u64, position: Position) -> String {
     format!("{session:x} {} {}", position.offset, position.epoch)
 }

@@ -1,4 +1,8 @@
-//! One generation of the group: reads from the leader of each partition, sends heartbeats and commits offsets.
+//! One generation of the consumer group, from a join to the next rebalance.
+//!
+//! `run` does four things concurrently, and the session ends when one of them does. `read_all` keeps a reader
+//! for each broker that leads an assigned partition, `send_heartbeats` keeps the membership alive,
+//! `commit_progress` commits the offsets of stored records, and `watch_lag` updates the lag metrics.
 
 use super::assign::Sizes;
 use super::heartbeat::Heartbeats;
@@ -37,7 +41,7 @@ pub struct Session<'c> {
     pub consumer: &'c Consumer,
     pub handler: &'c dyn Handler,
     pub member: Member,
-    /// Random number in the commits and positions of this session.
+    /// A random id that marks the commits and stored positions of this session.
     pub id: u64,
     /// Notified when an offset can be committed.
     pub progress: Notify,
@@ -48,6 +52,7 @@ pub struct Session<'c> {
     pub ending: watch::Sender<bool>,
     /// Notified when a leader may have changed.
     pub leader_change: Notify,
+    /// Limits the partitions that are stored at the same time to `PARTITIONS_AT_ONCE`.
     pub turns: Semaphore,
     last_search: Mutex<Instant>,
 }
@@ -271,7 +276,9 @@ impl<'c> Session<'c> {
         _ = timeout(END_TIMEOUT, readers.count()).await;
     }
 
-    /// Looks up the leaders when it is time to. Returns whether the topics are still the same.
+    /// Refreshes the leaders of the partitions. Unless `at_once` is set, first waits for the refresh interval
+    /// or for a reported change of leader. Returns whether the topics and their partition counts are still
+    /// the same.
     async fn find_leaders(&self, at_once: bool) -> bool {
         if !at_once {
             sleep(LAYOUT_PAUSE).await;

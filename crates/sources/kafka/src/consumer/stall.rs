@@ -1,11 +1,12 @@
-//! Tells whether records wait in Kafka because of this consumer. A topic that is only quiet is no stall.
+//! Detects stalls, in which records wait in Kafka because of this consumer. A topic that is merely quiet is
+//! not a stall.
 
 use super::metrics::Failure;
 use parking_lot::Mutex;
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// Shortest stall that is reported. A start or the change of a leader takes less.
+/// Shortest stall that is reported. A start or a leader change takes less time.
 const STALL_TIME_MIN: Duration = Duration::from_secs(5);
 
 /// After this long without failures, the next failure starts a new stall. An unreadable topic fails more often than this.
@@ -15,6 +16,7 @@ const QUIET_TIME: Duration = Duration::from_secs(10);
 pub struct Stall(Mutex<State>);
 
 struct State {
+    /// Times of the first and the last failure. Both are initially the start of the consumer.
     first: Instant,
     last: Instant,
     /// `None` for the start of the consumer.
@@ -36,12 +38,15 @@ impl Stall {
 
     pub fn note_failure(&self, cause: Failure) {
         let (mut state, now) = (self.0.lock(), Instant::now());
+        // A failure begins a new stall if the previous one is over, or if the consumer has caught up after
+        // its start without any failure. Otherwise it extends the current stall.
         let first =
             if state.is_over() || state.cause.is_none() && state.has_caught_up { now } else { state.first };
         *state = State { first, last: now, cause: Some(cause), has_caught_up: false };
     }
 
-    /// Takes the time at which each partition of this member was last read to its end.
+    /// Records progress. `ends_read` has, for each partition of this member, the time at which it was last
+    /// read to its end. The consumer has caught up once none of these times is before the last failure.
     pub fn note_progress(&self, mut ends_read: impl Iterator<Item = Option<Instant>>) {
         let mut state = self.0.lock();
         let last = state.last;

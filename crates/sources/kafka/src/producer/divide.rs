@@ -1,11 +1,16 @@
-//! Divides a request in protobuf into smaller ones, each for one partition.
+//! Divides a protobuf request into smaller requests, each for one partition.
+//!
+//! A request is a tree, such as request, resource, scope and span. `Divider::parts` descends it until it
+//! reaches a child that stays whole, and hashes that child to a partition. Each part gets a copy of the other
+//! fields on the way down, such as the resource or the stream's labels. For example, a resource with spans
+//! from two traces can yield two requests, each with that resource and the spans of one trace.
 
 use model::stream::fingerprint;
 use std::collections::BTreeMap;
 use wire::WireError;
 use wire::protobuf::{FieldReader, FieldValue, put_bytes};
 
-/// Maximum number of bytes before the content of a field.
+/// Maximum size of a field's tag and length, which precede its content.
 const FIELD_START_BYTES: usize = 6;
 
 /// Structure of a request.
@@ -64,9 +69,11 @@ fn trace_hash(span: &[u8]) -> Result<u64, WireError> {
 }
 
 impl Divider {
-    /// Splits `message`, which is nested `depth` levels inside the request, into copies that each hold some of its children.
+    /// Splits `message`, which is nested `depth` levels inside the request, into copies that each hold some
+    /// of its children. `hash` is that of the enclosing stream or resource.
     fn parts(&self, message: &[u8], depth: usize, hash: u64, bytes_max: usize) -> Result<Parts, WireError> {
         let (mut common, mut children) = (Vec::new(), fields(message)?);
+        // Below the top level, field 2 holds the children. All other fields are common to all parts.
         if depth > 0 {
             children
                 .iter()
@@ -87,6 +94,7 @@ impl Divider {
             put_bytes(part, number, child);
         };
         for (number, child) in children {
+            // `hash` chooses the child's partition. A child that is not `is_whole` is divided further.
             let (hash, is_whole) = match (self.shape, depth) {
                 (Shape::RemoteWrite, _) => (if number == 1 { identity(child)? } else { 0 }, true),
                 (Shape::OtlpTraces, 2) => (trace_hash(child)?, true),

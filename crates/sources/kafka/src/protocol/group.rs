@@ -1,4 +1,5 @@
-//! Requests to the coordinator of a consumer group. Each answer begins with four bytes about throttling.
+//! Requests to the coordinator of a consumer group. Each response begins with the four-byte throttle time,
+//! which `read` skips.
 
 use super::codec::{Reader, Writer};
 use super::log::address;
@@ -7,7 +8,7 @@ use base::Result;
 use bytes::Bytes;
 use std::ops::RangeInclusive;
 
-/// Length of bytes that are null.
+/// The length that marks a byte string as null.
 const NULL: i32 = -1;
 
 /// A member in one generation of its group.

@@ -11,7 +11,7 @@ use std::ops::RangeInclusive;
 const CLIENT: i32 = -1;
 /// Isolation level that holds back the records of open transactions.
 const READ_COMMITTED: i8 = 1;
-/// Bytes of one partition in an answer.
+/// Maximum number of bytes that a fetch requests from one partition.
 const PARTITION_BYTES: i32 = 1 << 20;
 
 /// Requests brokers and partitions.

@@ -51,7 +51,8 @@ impl Request for TopicIds<'_> {
     type Answer = BTreeMap<String, TopicId>;
 
     fn write(&self, _: i16, out: &mut Writer) {
-        // In this version, the headers of the request and the answer end with tagged fields.
+        // In this version, the headers of the request and the response end with tagged fields. Arrays and
+        // strings are compact: their length is written as a varint, plus one.
         out.unsigned_varint(NO_TAGGED_FIELDS).unsigned_varint(self.0.len() as u64 + 1);
         for name in self.0 {
             let no_uuid = [0; 16];

@@ -1,4 +1,10 @@
-//! An AlertmanagerConfig in the keys of Alertmanager's configuration file, with the names and matchers that the operator gives it.
+//! Converts an AlertmanagerConfig object to the format of Alertmanager's configuration file, as the
+//! Prometheus operator does.
+//!
+//! `Converter` walks the `spec`. It renames fields to snake case, except those in `RENAMED`, resolves
+//! references to Secrets, and rewrites the few values whose form differs. Names of receivers and time
+//! intervals get a prefix: `team` becomes `NAMESPACE/OBJECT/team`. `alertmanager_config` then restricts the
+//! route and the inhibition rules to the object's namespace, if the `MatcherStrategy` requires it.
 
 use super::names::snake_case;
 use super::references::{FREE_MAPS, References};
@@ -173,7 +179,8 @@ fn text(value: &Value) -> String {
     }
 }
 
-/// Name and value are quoted, so that neither can end the matcher.
+/// Formats a matcher such as `"severity"="page"`. Name and value are quoted, so that neither can end the
+/// matcher.
 fn matcher(fields: &Value) -> Result<String> {
     let kind = text(&fields["matchType"]);
     let operator = match kind.as_str() {

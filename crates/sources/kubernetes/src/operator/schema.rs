@@ -20,6 +20,9 @@ struct Field {
     is_required: bool,
 }
 
+/// The types in `schema.txt`, by name. Each paragraph there has the form `Type = field field:kind …`. A field
+/// without a kind is a string, `[kind]` is a list and `{kind}` a map. A `!` after the name marks a required
+/// field, and a field `*` allows any others.
 static TYPES: LazyLock<BTreeMap<&str, Vec<Field>>> = LazyLock::new(|| {
     let field = |text: &'static str| {
         let (name, kind) = text.split_once(':').unwrap_or((text, "string"));
@@ -115,7 +118,8 @@ fn refuse(keys: &Keys, reason: &str) -> usize {
     1
 }
 
-/// Runs `checks` until they have found enough.
+/// Adds up the numbers of wrong fields that `checks` yield, and stops at `FINDINGS_MAX`. The iterator is
+/// lazy, so the remaining checks do not run.
 fn count(checks: impl Iterator<Item = usize>) -> usize {
     let mut sum = 0;
     for found in checks {

@@ -6,19 +6,19 @@ use std::fmt;
 /// An interpretation that was chosen without evidence from the file. Its text completes a sentence about the file.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum Assumption {
-    /// Day and month in dates such as `03/04/2026`.
+    /// The order of day and month in dates such as `03/04/2026`.
     DateOrder,
-    /// The number after the month in `20 Dec 26`.
+    /// The number after the month in `20 Dec 26` is read as the year.
     ShortYear,
-    /// The number before the month in `7 Dec 20`, which is no part of the date.
+    /// The number before the month in `7 Dec 20` is read as not being part of the date.
     NumberBefore,
-    /// An abbreviation that several zones have.
+    /// A time zone abbreviation that has several meanings.
     Zone(&'static Abbreviation),
-    /// A number after the time, in seconds east of UTC.
+    /// A number after the time is read as its zone. The field is the offset in seconds east of UTC.
     ZoneHours(i32),
     /// An hour that occurs twice, at the end of daylight saving time.
     RepeatedHour,
-    /// Months that have another meaning in Croatian.
+    /// Month abbreviations are read as Polish or Czech, although they mean other months in Croatian.
     Months,
     /// Dates whose words are not known.
     UnknownDates,

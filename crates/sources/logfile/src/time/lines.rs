@@ -21,8 +21,9 @@ pub struct LineTimes {
 }
 
 impl LineTimes {
-    /// Learns from the first lines of a file where its times are and how they are written. `survey_all` surveys the whole file where
-    /// the sample leaves times open. Without a result, each line gets the newest possible time.
+    /// Learns from the first lines of a file where its timestamps are and how they are written. If this
+    /// sample leaves them ambiguous, `survey_all` is called to survey the whole file. If it returns `None`,
+    /// each line gets the newest possible time.
     pub fn learn<'a>(
         sample: impl Iterator<Item = &'a [u8]> + Clone,
         settings: &TimeSettings,
@@ -94,7 +95,8 @@ impl LineTimes {
         Some((time.layout, self.calendar.resolve_ns(&time)?))
     }
 
-    /// Like [`LineTimes::time_of`] for a line in any format that leaves no doubt about its time.
+    /// Like [`LineTimes::time_of`], for a line in another format than the learned one. The timestamp counts
+    /// only if it cannot be part of the message.
     pub fn time_in_format(&mut self, line: &[u8]) -> Option<(DateLayout, i64)> {
         let time =
             own_time(&without_colors(line)).filter(|time| !time.is_doubtful && self.has_times())?.written;

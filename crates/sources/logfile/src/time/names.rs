@@ -69,7 +69,8 @@ static SORTED: LazyLock<Vec<(&str, u8)>> = LazyLock::new(|| {
     sorted
 });
 
-/// Number of the month called `word`, in full or by its first letters.
+/// Returns the number (1 to 12) of the month that `word` names or abbreviates. Each known name that begins
+/// with `word` votes for its month, and the month with the most votes wins.
 pub fn month(word: &[u8]) -> Option<i32> {
     let lower = std::str::from_utf8(word).ok()?.to_lowercase();
     if lower.chars().take(LETTERS_MIN).count() < LETTERS_MIN {
@@ -81,7 +82,7 @@ pub fn month(word: &[u8]) -> Option<i32> {
         votes[usize::from(*month)] += 1;
     }
     let most = votes.iter().copied().max().filter(|most| *most > 0)?;
-    // `jui` is June and July in French.
+    // A tie gives no month. For example, `jui` is both June and July in French.
     let mut months = (0..).zip(votes).filter(|(_, count)| *count == most).map(|(month, _)| month);
     months.next().filter(|_| months.next().is_none())
 }
@@ -102,7 +103,7 @@ pub fn half_of_day(text: &[u8]) -> Option<(bool, usize)> {
     let begins = |word: &&&str| {
         text.get(..word.len()).is_some_and(|start| start.eq_ignore_ascii_case(word.as_bytes()))
     };
-    // The longest word, because `a.m.` also begins with `a`.
+    // Returns the length of the longest marker in `words` with which the text begins.
     let find = |words: &[&str]| words.iter().filter(begins).map(|word| word.len()).max();
     match (find(HALVES[0]), find(HALVES[1])) {
         (Some(length), _) => Some((false, length)),

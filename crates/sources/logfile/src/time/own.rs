@@ -58,7 +58,11 @@ pub fn own_time(line: &[u8]) -> Option<OwnTime> {
     Some(OwnTime { written, place, is_doubtful })
 }
 
-/// The place of a time that follows `prefix`, or `None` if the time is a part of the message.
+/// Classifies a timestamp by the `prefix` before it. Returns `None` if the timestamp is part of the message.
+///
+/// - After `level=info ts=` it is a logfmt field.
+/// - After `10.0.0.1 - frank [` it belongs to an access log.
+/// - After other words, such as a level, it counts only if they do not look like a sentence.
 fn place_behind(prefix: &[u8], layout: DateLayout) -> Option<TimePlace> {
     let words = || prefix.split(u8::is_ascii_whitespace).filter(|word| !word.is_empty());
     if prefix.first().is_some_and(u8::is_ascii_whitespace) || words().count() > PREFIX_WORDS_MAX {

@@ -1,4 +1,8 @@
-//! Parses an expression by precedence climbing.
+//! Parses an Expr expression into a tree of `Node`s, by precedence climbing.
+//!
+//! From the loosest binding to the tightest: `conditional` parses `let`, `if`, pipes and `? :`; `binary` the
+//! infix operators; `unary` the prefix operators, member access and slices; and `primary` literals,
+//! variables, calls and parentheses.
 
 use super::binary::{self, Binary};
 use super::eval::{FOLDS, Fold};
@@ -83,6 +87,7 @@ impl Node {
 }
 
 impl<'a> Parser<'a> {
+    /// Returns the name or symbol that is `ahead` tokens away; empty for a literal and at the end.
     fn peek(&self, ahead: usize) -> &'a str {
         match self.rest.get(ahead) {
             Some(Token::Name(word) | Token::Symbol(word)) => word,
@@ -146,6 +151,7 @@ impl<'a> Parser<'a> {
             return node(Operation::Conditional, vec![condition, then, self.block()?]);
         }
         let mut left = self.binary(0)?;
+        // A pipe passes its left side as the first argument: `a | f(b)` means `f(a, b)`.
         while self.skip("|") {
             let name = self.name()?;
             left = self.call(name, vec![left])?;
@@ -159,6 +165,8 @@ impl<'a> Parser<'a> {
         }
     }
 
+    /// Parses operands joined by operators with at least `precedence_min`. A `not` before an operator, as in
+    /// `a not in b`, negates the result.
     fn binary(&mut self, precedence_min: u8) -> Result<Node> {
         let mut left = self.nested(Self::unary)?;
         loop {
@@ -172,6 +180,7 @@ impl<'a> Parser<'a> {
             if [word, self.peek(0)].iter().all(|word| word.starts_with(['<', '>'])) {
                 return Err(Error::invalid("the agent does not chain comparisons; write a < b and b < c"));
             }
+            // A constant pattern is compiled once, here.
             left = match right.constant() {
                 Some(Value::String(pattern)) if word == "matches" => node(
                     Operation::Matches(Box::new(GoRegex::new(&String::from_utf8_lossy(&pattern))?)),
@@ -198,6 +207,7 @@ impl<'a> Parser<'a> {
             }
         }
         let mut left = self.primary()?;
+        // After one `?.`, all later member accesses in the chain are optional too.
         let mut is_optional = false;
         loop {
             is_optional |= self.peek(0) == "?.";
@@ -233,6 +243,7 @@ impl<'a> Parser<'a> {
         if self.skip("(") {
             return self.expression_before(")");
         }
+        // In a predicate, `.name` is short for `#.name`. The dot is left for `unary`.
         if self.skip(ITEM) || self.peek(0) == "." {
             return variable(ITEM);
         }

@@ -20,7 +20,8 @@ pub fn regex(keys: &Keys) -> Option<Edit> {
     if groups.is_empty() {
         keys.refuse("regex", "name at least one group, as in (?P<message>.*)");
     }
-    // Paths of files repeat in runs, so it is enough to remember the last match.
+    // Fields other than the body, such as the file path, tend to repeat in consecutive records, so the last
+    // match is cached. `matched` is its input, and `locations` still holds its groups.
     let has_cache = has_cache || parser.from.root != Root::Body;
     let (mut locations, mut matched) = (regex.compiled().capture_locations(), Vec::new());
     Some(parser.with(move |input, _| {

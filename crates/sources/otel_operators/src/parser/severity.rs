@@ -11,7 +11,7 @@ use std::borrow::Cow;
 use std::collections::HashMap;
 use std::ops::RangeInclusive;
 
-/// Names of the severity numbers from 1.
+/// Names of the OTLP severity numbers 1 to 24.
 const NAMES: [&str; 24] = [
     "TRACE", "TRACE2", "TRACE3", "TRACE4", "DEBUG", "DEBUG2", "DEBUG3", "DEBUG4", "INFO", "INFO2", "INFO3",
     "INFO4", "WARN", "WARN2", "WARN3", "WARN4", "ERROR", "ERROR2", "ERROR3", "ERROR4", "FATAL", "FATAL2",
@@ -22,7 +22,7 @@ const NAMES: [&str; 24] = [
 struct Mapping {
     /// Severity numbers by words in lower case.
     words: HashMap<String, u8>,
-    /// The narrowest range that contains a number decides.
+    /// Number ranges with their severities, sorted by width. The narrowest range that contains a number wins.
     ranges: Vec<(RangeInclusive<i64>, u8)>,
 }
 
@@ -39,6 +39,8 @@ pub fn parser(keys: &Keys) -> Option<Edit> {
         levels.items(&name).iter().for_each(|item| mapping.add(item, severity));
     }
     mapping.ranges.sort_by_key(|(range, _)| range.end().abs_diff(*range.start()));
+    // `None` means no preset. Otherwise the flag says whether the preset has the synonyms `warning` and
+    // `err`.
     let presets = [("default", Some(true)), ("otel", Some(false)), ("aliases", Some(false)), ("none", None)];
     let preset =
         choice(keys, "preset", &presets).unwrap_or(Some(true)).map(Mapping::preset).unwrap_or_default();

@@ -12,6 +12,7 @@ use jiff::tz::TimeZone;
 use model::go_regex::decode_utf8;
 use otel_processors::time_layout::unix_ns;
 
+/// The OTLP severity number and the text for each syslog severity from 0 to 7.
 const SEVERITIES: [(u8, &str); 8] = [
     (21, "emerg"),
     (19, "alert"),

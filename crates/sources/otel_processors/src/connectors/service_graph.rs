@@ -1,4 +1,9 @@
-//! `servicegraph`: the calls between services, from pairs of a client's and a server's span.
+//! The `servicegraph` connector, which derives metrics about the calls between services.
+//!
+//! A call has a client span, and a server span that is its child. Both therefore have the same `CallId`,
+//! built from the client's span id and the server's parent id. `add_span` keeps the first of them in
+//! `waiting`, and counts the call when the other arrives. A database call is complete with its client span
+//! alone. `expire` handles the calls whose other side never arrives.
 
 use super::histogram::Layout;
 use super::series::{Metric, Observation, Options, SeriesTable, put_attribute};
@@ -143,7 +148,9 @@ impl ServiceGraph {
         }
     }
 
-    /// Expires calls whose other side never arrived, and counts them as calls from the user or to an uninstrumented server.
+    /// Expires calls whose other side never arrived. A client span counts as a call to an uninstrumented
+    /// server, and a server span without a parent as a call from `user`. Other server spans are not counted,
+    /// and nothing is counted if `peer_attributes` is empty.
     fn expire(&mut self, now_ns: i64) {
         self.next_expiry_ns = now_ns.saturating_add(self.expiry_interval_ns);
         let expired: Vec<_> = self.waiting.extract_if(.., |_, call| call.expires_ns <= now_ns).collect();
@@ -175,6 +182,8 @@ impl ServiceGraph {
             put("virtual_node", virtual_side.as_bytes());
         }
         put_attribute(&mut key, b"failed", &AnyValue::Bool(call.has_failed));
+        // One value for each metric, in the order of `Options::metrics`: total, failed, server duration and
+        // client duration. `None` skips a metric.
         let values =
             [Some(0.0), call.has_failed.then_some(0.0), Some(call.server.seconds), Some(call.client.seconds)];
         for (metric, value) in values.into_iter().enumerate() {

@@ -122,7 +122,8 @@ impl SpanMetrics {
         span: &mut Record<'_>,
         now_ns: i64,
     ) {
-        // Rounding at random keeps the expected count right.
+        // A span that was sampled with probability `kept` stands for `1 / kept` spans. Rounding that at
+        // random keeps the expected count right.
         let weight = sampling_probability(span).map_or(1, |kept| (1.0 / kept + rand::random::<f64>()) as u64);
         let ids =
             (*span.text(span::TRACE_ID)).try_into().ok().zip((*span.text(span::SPAN_ID)).try_into().ok());

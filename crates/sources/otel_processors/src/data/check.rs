@@ -1,4 +1,4 @@
-//! Checks that a record can be decoded, so that this may happen later.
+//! Validates an encoded record without decoding it, so that decoding can be deferred and cannot fail later.
 
 use super::Kind;
 use wire::WireError;
@@ -49,6 +49,8 @@ fn pair(bytes: &[u8], depth: usize, budget: &DecodeBudget) -> Result<(), WireErr
     Ok(())
 }
 
+/// Checks an `AnyValue`. Field 1 is a string, 2 a boolean, 3 an integer, 4 a double, 5 an array, 6 a map and
+/// 7 bytes.
 fn value(bytes: &[u8], depth: usize, budget: &DecodeBudget) -> Result<(), WireError> {
     if depth > DEPTH_MAX {
         return Err(WireError::invalid(format!("value nested deeper than {DEPTH_MAX}")));

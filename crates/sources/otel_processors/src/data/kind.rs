@@ -11,7 +11,8 @@ pub struct Kind {
     pub value: u32,
     /// The fields that hold nested records, each with the kind of those records.
     pub inner: &'static [(u32, &'static Kind)],
-    /// Whether the records are wrapped in a message with further fields.
+    /// Whether the nested records are wrapped in a message with further fields, as the points of a metric
+    /// are.
     pub is_inner_wrapped: bool,
     /// Index into [`POINTS`], whose kinds use different field numbers; 0 for all other kinds.
     pub form: usize,

@@ -22,7 +22,7 @@ pub enum Expression {
     And(Vec<Expression>),
     Or(Vec<Expression>),
     Not(Box<Expression>),
-    /// A part of another value.
+    /// A value indexed by keys, as in `Split(body, ",")[0]`.
     Part(Box<Expression>, Vec<Expression>),
     /// A parameter of the enclosing lambda, by its index.
     Variable(usize),
@@ -56,7 +56,7 @@ pub enum Argument {
     Value(Expression),
     Regex(Box<GoRegex>),
     Grok(Box<Grok>),
-    /// A function of a text.
+    /// A function from string to string, for a parameter with the prefix `@`.
     Function(fn(&str) -> String),
     /// A lambda whose parameters start at this index among the variables.
     Lambda(usize, Expression),
@@ -244,7 +244,8 @@ impl Call {
         }
     }
 
-    /// Changes the field that the first argument names.
+    /// Passes the value of the field that the first argument names to `change`, and stores the result unless
+    /// it is `None`.
     pub fn change<'a>(
         &'a self,
         ctx: &mut EvalContext<'_, 'a>,
@@ -260,7 +261,8 @@ impl Call {
         Ok(NIL)
     }
 
-    /// Removes the keys for which `is_kept` is false from the map that the first argument names. Attributes are not copied for it.
+    /// Removes the keys for which `is_kept` is false from the map that the first argument names. A record's
+    /// attributes are edited in place, without a copy.
     pub fn retain_keys<'a>(
         &'a self,
         ctx: &mut EvalContext<'_, 'a>,
@@ -283,7 +285,8 @@ impl Call {
         })
     }
 
-    /// Changes the map that the first argument names. Nothing happens if there is none. Returns whether `change` has changed it.
+    /// Applies `change` to the map that the first argument names, and stores the map if `change` returns
+    /// `true`. Fails if the field is not a map.
     pub fn change_map<'a>(
         &'a self,
         ctx: &mut EvalContext<'_, 'a>,
@@ -302,7 +305,7 @@ impl Call {
         })
     }
 
-    /// The value of the expression at `at` for these parameters.
+    /// Evaluates the lambda that is the argument `at` with these parameters.
     pub fn lambda<'a>(
         &'a self,
         at: usize,

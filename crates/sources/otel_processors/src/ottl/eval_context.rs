@@ -11,13 +11,15 @@ use wire::otlp::proto::any_value;
 use wire::otlp::value::AnyValue;
 use wire::protobuf::{FieldReader, FieldValue, put_bytes, put_varint};
 
-/// Numbers of fields.
+/// Protobuf field numbers in an OTLP log record (`BODY`), a span (`STATUS`, `TRACE_STATE`) and a span's
+/// status.
 const BODY: u32 = 5;
 const STATUS: u32 = 15;
 const TRACE_STATE: u32 = 3;
 const STATUS_MESSAGE: u32 = 2;
 const STATUS_CODE: u32 = 3;
-/// Types of metrics by the field of their points: gauge, sum, histogram, exponential histogram, summary.
+/// The field numbers in a `Metric` of a gauge, sum, histogram, exponential histogram and summary. The
+/// position plus one is the value of the metric's type in OTTL.
 const METRIC_TYPES: [u32; 5] = [5, 7, 9, 10, 11];
 
 /// The record that a statement runs on, together with its enclosing records.
@@ -33,9 +35,9 @@ pub struct EvalContext<'c, 'a> {
     pub inner: Option<&'c mut Record<'a>>,
     /// Metrics that functions have created in addition to the current one.
     pub added: Vec<Record<'a>>,
-    /// Values that statements hand on to the next ones.
+    /// OTTL's `cache`, in which statements pass values on to later ones.
     pub cache: Attributes<'a>,
-    /// Parameters of the function that is evaluated.
+    /// Parameters of the lambdas that are being evaluated.
     pub variables: Vec<Value<'a>>,
     /// Present time, Unix nanoseconds.
     pub now_ns: i64,
@@ -136,6 +138,8 @@ fn split_pair(part: &[u8]) -> Option<(&[u8], &[u8])> {
     Some((part[..at].trim_ascii(), part[at + 1..].trim_ascii()))
 }
 
+/// Reads a field of `record`. The kinds of data points number their fields differently, so some variants of
+/// `Access` list a field number for each `Kind::form`. The number 0 means that this kind lacks the field.
 fn field<'a>(record: &mut Record<'a>, access: Access) -> Value<'a> {
     let form = record.kind().form;
     match access {
@@ -144,7 +148,8 @@ fn field<'a>(record: &mut Record<'a>, access: Access) -> Value<'a> {
         Access::Int(numbers, wire) => match (numbers[form], wire) {
             (0, _) => NIL,
             (number, IntegerEncoding::ZigZag) => Value::int(unzigzag(record.number(number))),
-            // A number point has either an integer or a floating-point value, and the absent one is nil.
+            // A number point (whose attributes are field 7) has either an integer in field 6 or a double in
+            // field 4. The absent one is nil.
             (6, _) if record.kind().attributes == 7 && record.field(6).is_none() => NIL,
             (number, _) => Value::int(record.number(number) as i64),
         },
@@ -232,7 +237,7 @@ fn status<'a>(record: &mut Record<'a>) -> (u64, Cow<'a, [u8]>) {
     (code, message.into())
 }
 
-/// The status of a span.
+/// Encodes the status of a span.
 fn with_status(code: u64, message: &[u8]) -> FieldContent<'static> {
     let mut out = Vec::new();
     put_bytes(&mut out, STATUS_MESSAGE, message);
@@ -263,6 +268,8 @@ fn set_field<'a>(record: &mut Record<'a>, access: Access, value: Value<'a>) -> R
         }
         Access::Int(numbers, wire) => {
             let value = int(&value)?;
+            // The integer (field 6) and the double (field 4) of a number point exclude each other, so setting
+            // one removes the other.
             if numbers[0] == 6 {
                 record.set_field(4, None);
             }

@@ -27,7 +27,7 @@ const fn function(name: &'static str, parameters: &'static str, run: Run) -> Fun
     Function { name, parameters, run }
 }
 
-/// Functions that change a record of `context`.
+/// Finds the editor `name` for `context`. An editor is a function that changes a record.
 ///
 /// # Errors
 /// A function that does not exist, or not for these records.
@@ -48,7 +48,7 @@ pub fn editor(name: &str, context: Context) -> Result<&'static Function> {
     })
 }
 
-/// Functions that have a value.
+/// Finds the converter `name`. A converter is a function that returns a value.
 pub fn converter(name: &str) -> Option<&'static Function> {
     let tables = [
         texts::FUNCTIONS,

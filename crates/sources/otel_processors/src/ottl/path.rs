@@ -27,7 +27,10 @@ pub enum RecordLevel {
     Inner,
 }
 
-/// A field with its type. Data point fields have one field number per kind of point, which is 0 if that kind lacks the field.
+/// The type of a field, with its protobuf field number.
+///
+/// A `[u32; 4]` has one field number per kind of data point: number, histogram, exponential histogram and
+/// summary. It is 0 if that kind lacks the field. Other records repeat their number four times.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Access {
     Attributes,
@@ -37,7 +40,7 @@ pub enum Access {
     Int([u32; 4], IntegerEncoding),
     Float([u32; 4]),
     Time([u32; 4]),
-    /// An id with its length, and the same in hexadecimal digits.
+    /// An ID, given by its field number and its length in bytes. `IdText` is the same ID in hexadecimal.
     Id(u32, usize),
     IdText(u32, usize),
     /// The body of a log record, and the same as text.
@@ -210,7 +213,8 @@ impl Context {
         })
     }
 
-    /// The record that `name` stands for at the beginning of a path.
+    /// Returns the level and the fields of the record that a path's first segment names, or `None` if that
+    /// record is not visible from this context. For example, `span` is visible from a span event.
     fn place(self, name: &str) -> Option<(RecordLevel, &'static [(&'static str, Access)])> {
         let named = Self::parse(name)?;
         let is_visible = match named {

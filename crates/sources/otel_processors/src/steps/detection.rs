@@ -63,7 +63,7 @@ impl Detection {
     }
 }
 
-/// Pairs such as `a=1,b=2`, whose values are written as in URLs.
+/// Parses pairs such as `a=1,b=2`, whose values are percent-encoded.
 fn of_environment(text: &str) -> Vec<(String, String)> {
     let pairs = text.split(',').filter_map(|pair| pair.split_once('='));
     pairs.map(|(name, value)| (name.trim().to_owned(), percent_decoded(value.trim()))).collect()
@@ -106,7 +106,8 @@ fn of_system(settings: &Settings) -> Result<Vec<(String, String)>> {
     Ok(facts)
 }
 
-/// Returns the name of the host. The fully qualified one is the first in its line of the hosts file.
+/// Returns the host name. With `is_qualified`, it prefers the first name on the line of `/etc/hosts` that
+/// lists the host, unless that name starts with `localhost`.
 fn host_name(is_qualified: bool) -> String {
     let name = base::platform::host_name();
     let hosts =

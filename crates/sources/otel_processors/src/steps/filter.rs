@@ -10,10 +10,10 @@ use crate::ottl::{Condition, Context};
 use base::Result;
 use model::Signal;
 
-/// Conditions on records of a context, of which one must hold.
+/// A list of conditions for one signal and context. A record is dropped if any of them holds.
 type Conditions = (Signal, Context, Vec<Condition>, ErrorMode);
 
-/// Name and signal of a section, and its lists with their contexts.
+/// A configuration section: its name, its signal, and the key and OTTL context of each list of conditions.
 type Section = (&'static str, Signal, &'static [(&'static str, &'static str)]);
 
 /// The processor `filter`.

@@ -21,7 +21,7 @@ impl GroupByAttributes {
         Ok(Self { keys: settings.take("keys") })
     }
 
-    /// Takes the attributes out of an item that go to its resource.
+    /// Removes from `item` the attributes that move to its resource, and returns them.
     fn take<'a>(&self, item: &mut Record<'a>) -> Attributes<'a> {
         let is_moved = |pair: &KeyValue<'a>| self.keys.iter().any(|key| key.as_bytes() == &*pair.key);
         if !item.attributes().iter().any(is_moved) {
@@ -31,7 +31,7 @@ impl GroupByAttributes {
     }
 }
 
-/// Items with the attributes of their resource, in the order in which these first occur.
+/// The regrouped output. Resources are in the order of their first occurrence.
 #[derive(Default)]
 struct Groups<'a> {
     resources: Vec<ResourceGroup<'a>>,

@@ -15,7 +15,7 @@ const HOSTS_MAX: usize = 100_000;
 /// Hosts that have sent spans since the last sample.
 #[derive(Debug)]
 pub struct Hosts {
-    /// Attributes of resources that tell hosts apart. The first that a resource has counts.
+    /// Resource attributes that identify a host. The first one that a resource has is used.
     identifiers: Vec<String>,
     seen: BTreeSet<Vec<u8>>,
 }
@@ -49,12 +49,14 @@ impl Hosts {
             point
                 .attributes_mut()
                 .push(KeyValue { key: IDENTIFIER.into(), value: AnyValue::String(id.into()) });
+            // Field 3 is the time, and field 6 is the integer value.
             point.set_field(3, Some(FieldContent::Fixed64(now_ns as u64)));
             point.set_field(6, Some(FieldContent::Fixed64(1)));
             point
         };
         let mut metric = Record::new(&METRIC);
         metric.set_field(1, Some(FieldContent::Bytes(NAME.into())));
+        // Field 5 of a metric is its gauge.
         metric.set_inner_number(5);
         metric.put_inner(seen.into_iter().map(point).collect(), true);
         let scope = ScopeGroup { scope: Record::new(&SCOPE), items: vec![metric], others: Vec::new() };

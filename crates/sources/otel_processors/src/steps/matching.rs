@@ -61,7 +61,7 @@ struct Conditions {
     libraries: Vec<(Text, Option<Text>)>,
     resources: Vec<(String, Option<Text>)>,
     attributes: Vec<(String, Option<Text>)>,
-    /// The filter of metrics excludes by resource and by name independently.
+    /// Set for `exclude` in the metrics filter, where a match of either the resource or the name is enough.
     resource_suffices: bool,
 }
 

@@ -1,4 +1,9 @@
-//! `redaction`: removes attributes that are not allowed, and masks texts that must not be seen.
+//! `redaction`: removes attributes that are not allowed, and masks sensitive values.
+//!
+//! `action` first decides from the key whether an attribute is ignored, removed or masked entirely. In the
+//! remaining attributes, only the parts that match `blocked_values` are masked. `redact` applies this to
+//! attributes, and `redact_body` recursively to log bodies. Finally, `note` reports what was done in summary
+//! attributes such as `redaction.masked.count`.
 
 use super::Processor;
 use super::settings::Settings;
@@ -208,7 +213,7 @@ impl Redaction {
         self.note(findings, OF_ATTRIBUTES, pairs);
     }
 
-    /// Whether the value of an attribute stays as it is, whatever is blocked.
+    /// Whether `value` matches `allowed_values`, which exempts it from masking.
     fn allows(&self, value: &AnyValue<'_>) -> bool {
         let has_text = self.checks_all_types || matches!(value, AnyValue::String(_));
         has_text && matches(&self.allowed_values, &value.text())

@@ -1,4 +1,8 @@
 //! `routing`: passes on the data that the Collector's `routing` connector would send to one of its pipelines.
+//!
+//! The routes are tried in order. Each route first marks the records that match. If the route names this
+//! pipeline, those records are copied to the output. Unless its action is `copy`, they are then removed, so
+//! that later routes do not see them. A default pipeline also receives the records that remain at the end.
 
 use super::settings::Settings;
 use super::transform::ErrorMode;
@@ -12,7 +16,7 @@ use model::Signal;
 #[derive(Debug)]
 pub struct Routing {
     routes: Vec<Route>,
-    /// Whether the pipeline gets what no route has moved.
+    /// Whether the pipeline receives the records that no route has moved.
     is_default: bool,
     errors: ErrorMode,
 }
@@ -67,6 +71,7 @@ impl Route {
         if condition.is_empty() == statement.is_empty() || pipelines.is_empty() {
             return Err(Error::invalid("a route needs pipelines, and either a condition or a statement"));
         }
+        // The statement `route() where X` is the condition `X`, and a bare `route()` matches everything.
         if let Some(rest) = statement.trim().strip_prefix("route()").map(str::trim) {
             condition =
                 if rest.is_empty() { "true" } else { rest.strip_prefix("where").unwrap_or_default().trim() }

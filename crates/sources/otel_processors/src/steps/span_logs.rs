@@ -69,7 +69,8 @@ impl SpanLogs {
         }
     }
 
-    /// Adds the records of a span. `process` has the pairs of its resource and trace.
+    /// Adds the log records for a span and its events. `process` holds the service name, the chosen resource
+    /// attributes and the trace ID.
     fn add_span<'a>(
         &'a self,
         span: &mut Record<'a>,

@@ -1,7 +1,9 @@
 //! `tail_sampling`: decides on whole traces by policies.
 //!
-//! Spans are not kept here. Each is looked at once, when it arrives, and leaves a few facts about its trace, from which the policies
-//! decide later. The caller keeps the requests until then.
+//! The sampler stores no spans. `note` inspects each span when it arrives, and updates a few facts about its
+//! trace. The caller holds the requests during `decision_wait`, and then calls `verdict` for each span. The
+//! first such call for a trace applies the policies to its facts. The decision is remembered for spans that
+//! arrive late.
 
 mod policy;
 mod probability;
@@ -51,7 +53,8 @@ pub struct TailSampler {
     pub decision_wait: Period,
     /// Maximum size of the spans that wait.
     pub memory: ByteSize,
-    /// Time in which a dropped trace is still sent if an error line or an exemplar points to it. The Collector has none.
+    /// How long a dropped trace is still sent if an error log line or an exemplar refers to it. The Collector
+    /// has no such setting.
     pub reference_wait: Period,
     /// Maximum size of the spans that are held for that time.
     pub reference_memory: ByteSize,
@@ -61,7 +64,7 @@ pub struct TailSampler {
     stops_at_first_match: bool,
     /// Whether trace states get the probability with which their trace was kept.
     records_probability: bool,
-    /// Larger traces are dropped; 0 if none is.
+    /// Traces with more bytes are dropped. 0 means no limit.
     trace_bytes_max: u64,
     /// Traces with spans that wait.
     open: HashMap<TraceKey, TraceFacts>,
@@ -130,7 +133,8 @@ impl TailSampler {
         Ok(sampler)
     }
 
-    /// Looks at the spans of a request.
+    /// Updates the facts of the traces in a request. It reads the span fields 1 (trace ID), 7 (start time)
+    /// and 8 (end time).
     pub fn note(&mut self, tenant: Option<&Tenant>, data: Telemetry<'_>, now_ns: i64) {
         let Self { tests, open, decisions, .. } = self;
         // The new binding shortens the lifetime of the request to that of the tests, from which conditions borrow.

@@ -91,7 +91,9 @@ impl Transform {
     }
 }
 
-/// The context for `texts`: the one named, or the innermost whose records they name.
+/// Returns the context in which `texts` run: the one called `name`, or else the innermost one that their
+/// paths refer to. If they call a function that works on a whole metric or span, the context is at least that
+/// item's.
 pub fn context_of(signal: Signal, name: Option<&str>, texts: &[String]) -> Result<Context> {
     let own: &[Context] = match signal {
         Signal::Line => &[Context::Log],

@@ -1,6 +1,7 @@
 //! Keys that the processors of the Collector or Alloy have, and that the agent does not always read.
 //!
-//! Generated files list the features that they do not use, so these keys are accepted if their value is empty or `false`.
+//! Generated configuration files also list the features that they do not use, so these keys are accepted if
+//! their value is empty or `false`.
 
 use super::settings::is_empty;
 use config::keys::Keys;

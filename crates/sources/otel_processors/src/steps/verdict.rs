@@ -11,7 +11,7 @@ pub enum Verdict {
     Drawn(Draw),
     /// The trace is dropped by probabilistic sampling, so the sampled traces represent it.
     Represented,
-    /// The trace is dropped, like all of its kind.
+    /// The trace is dropped, and no sampled trace represents it.
     Dropped,
     /// A rule forbids the trace, so it is dropped even if other signals point to it.
     Excluded,
@@ -34,7 +34,7 @@ impl Verdict {
         matches!(self, Self::Kept | Self::Drawn(_))
     }
 
-    /// The same decision, which leaves the trace states as they are.
+    /// Returns the same decision in a form that leaves the trace states unchanged.
     #[must_use]
     pub fn unrecorded(self) -> Self {
         match self {

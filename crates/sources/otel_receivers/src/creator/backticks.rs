@@ -49,7 +49,8 @@ fn replace_texts(value: &mut Value, key: &str, replace: &dyn Fn(&str, &str) -> R
     Ok(())
 }
 
-/// A text that consists of one expression gets the type of its result. A backslash escapes a backtick.
+/// Replaces the expressions in `text` with their values. If the whole text is one expression, the result
+/// keeps that expression's type; otherwise it is a string. A backslash escapes a backtick.
 pub fn expand_text(text: &str, evaluate: Evaluate<'_>) -> Result<Value> {
     let (mut parts, mut current, mut is_expression) = (Vec::new(), String::new(), false);
     let mut letters = text.chars().peekable();

@@ -1,4 +1,4 @@
-//! The files of the host, and the forms of text in them.
+//! Reads and parses the host's files, such as those below `/proc`.
 
 use base::{Error, Result};
 use std::path::{Path, PathBuf};
@@ -81,7 +81,8 @@ pub fn seconds(ticks: i64) -> f64 {
     ticks as f64 / rustix::param::clock_ticks_per_second() as f64
 }
 
-/// A share, rounded as in the Collector: to as many decimals as the operands have digits.
+/// Returns `part / total`, rounded as in the Collector: to as many decimals as the larger operand has digits.
+/// For example, 10 / 30 gives 0.33.
 pub fn ratio(part: i64, total: i64) -> Option<f64> {
     let scale = 10_f64.powi(part.max(total).checked_ilog10()? as i32 + 1);
     (total > 0).then(|| (part as f64 / total as f64 * scale).round() / scale)

@@ -43,6 +43,7 @@ pub fn network(keys: &Keys, catalog: &mut Catalog) -> Measure {
         let text = host.read("net/dev")?;
         let devices = text.lines().filter_map(|line| line.trim_start().rsplit_once(':'));
         for (device, counts) in devices.filter(|(device, _)| filter.accepts(device)) {
+            // The first eight columns are the receive counters, and the transmit counters follow them.
             let counts = numbers::<12>(counts);
             for (at, (metric, _)) in NETWORK[..4].iter().enumerate() {
                 system.int(*metric, &[device, "receive"], counts[at]);

@@ -40,7 +40,7 @@ const ATTRIBUTES: &[&str] = &[
 /// The kernel cuts the names of processes to this length.
 const NAME_BYTES_MAX: usize = 15;
 
-/// Columns of `/proc/PID/stat`, counted from the state.
+/// Indexes of the columns of `/proc/PID/stat`, where 0 is the process state that follows the name.
 const PARENT: usize = 1;
 const MINOR_FAULTS: usize = 7;
 const MAJOR_FAULTS: usize = 9;
@@ -53,6 +53,7 @@ pub fn processes(host: &Host, Scrape { system, .. }: &mut Scrape) -> Result<()> 
     let (stat, pids, mut counts) = (host.read("stat")?, host.numbered("")?, BTreeMap::new());
     for text in pids.iter().filter_map(|pid| host.read(&format!("{pid}/stat")).ok()) {
         let status = match text.rsplit_once(") ").and_then(|(_, rest)| rest.chars().next()) {
+            // The numbers of running and blocked processes are taken from `/proc/stat` below.
             Some('R' | 'D') => continue,
             Some('S') => "sleeping",
             Some('I') => "idle",
@@ -168,6 +169,7 @@ impl ProcessScraper {
         let line = self.checked("name", host.read(&format!("{pid}/cmdline")))?;
         let command = line.split('\0').next().unwrap_or_default();
         let (short, long) = (field_text(status, "Name"), command.rsplit('/').next().unwrap_or_default());
+        // If the kernel may have truncated the name, the command's file name has the full one.
         let name = if short.len() >= NAME_BYTES_MAX && long.starts_with(short) { long } else { short };
         if !self.filter.accepts(name) {
             return None;
@@ -227,6 +229,8 @@ impl ProcessScraper {
         }
     }
 
+    /// Converts `result` to an option, and keeps its error if it is the first of the scrape and `kind` is not
+    /// muted.
     fn checked<T>(&mut self, kind: &str, result: Result<T>) -> Option<T> {
         if let Err(error) = &result
             && self.error.is_none()

@@ -255,6 +255,7 @@ fn add_network(resource: &mut Resource, group: &str, stats: &Value, selection: &
     }
 }
 
+/// Adds the CPU and memory usage as a fraction of the limit, of the request and of the node's capacity.
 fn add_utilization(
     resource: &mut Resource,
     group: &str,

@@ -39,7 +39,7 @@ pub async fn exchange(
         connection.spawn_job("probe_connection", async { drop(work.await) });
         sender.send_request(request).await
     } else {
-        // Go and browsers accept such headers, so the target is healthy.
+        // Go and browsers accept malformed response headers, so these must not fail the probe.
         let handshake = http1::Builder::new()
             .title_case_headers(true)
             .allow_obsolete_multiline_headers_in_responses(true)
@@ -95,7 +95,7 @@ impl Proxies {
     }
 }
 
-/// Whether `proxy` passes bytes on, and knows nothing of HTTP.
+/// Whether `proxy` is a SOCKS proxy, which forwards bytes without interpreting HTTP.
 pub fn is_socks(proxy: &Intercept) -> bool {
     proxy.uri().scheme_str() == Some("socks5h")
 }

@@ -94,7 +94,8 @@ impl Converter<'_> {
         Ok(converted)
     }
 
-    /// If `key` names the token file of this process, returns a replacement field with the token for monitors.
+    /// If `key` and `value` name the service account token file of this process, returns a field that holds
+    /// the token for monitors instead. For example, `bearer_token_file` becomes `bearer_token`.
     fn other_token(&self, key: &str, value: &Value) -> Option<Result<(String, Value)>> {
         let key = key.strip_suffix("_file").filter(|key| ["bearer_token", "credentials"].contains(key))?;
         let token = self.references.token().filter(|_| *value == OWN_TOKEN_FILE)?;

@@ -6,7 +6,7 @@ use kubernetes::{KubernetesApi, SelectedObjects};
 use serde_json::Value;
 use std::collections::BTreeMap;
 
-/// Objects of one kind that are listed by name.
+/// Maximum number of objects of one kind that are listed by name.
 const NAMES_MAX: usize = 200;
 
 /// Finds the objects of one kind that a selection leaves out.
@@ -36,7 +36,7 @@ impl<'a> UnselectedObjects<'a> {
     /// The reasons by `NAMESPACE/NAME`. Objects in other namespaces are only counted, because they may belong to another tenant.
     pub fn reasons(&self, selected: &SelectedObjects<Value>) -> BTreeMap<String, String> {
         let mut reasons = BTreeMap::new();
-        // After a failed list, objects are missing whatever their labels are.
+        // If listing the selected objects failed, an object's absence says nothing about its labels.
         if selected.error().is_some() {
             return reasons;
         }

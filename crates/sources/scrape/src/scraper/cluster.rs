@@ -16,7 +16,7 @@ use wire::targets::TargetList;
 
 /// Timeout for fetching a target list from another node.
 const LIST_TIMEOUT: Duration = Duration::from_secs(5);
-/// Size of the list of one node as JSON, without the discovered labels.
+/// Maximum size of one node's list as JSON, not counting the discovered labels.
 const LIST_BYTES_MAX: usize = 8 << 20;
 
 impl Scraper {
@@ -60,8 +60,8 @@ impl Scraper {
         })
     }
 
-    /// The targets of all nodes with their descriptions of `metric`, or of all metrics if that is empty. The texts name the nodes
-    /// whose targets are missing.
+    /// Returns the targets of all nodes with their descriptions of `metric`, or of all metrics if it is
+    /// empty. Also returns a warning for each node whose targets are missing.
     pub fn descriptions<'a>(&'a self, metric: &'a str) -> BoxFuture<'a, (Vec<DescribedTarget>, Vec<String>)> {
         Box::pin(async move {
             let (mut targets, mut warnings) = (self.own_descriptions(metric), Vec::new());

@@ -15,7 +15,8 @@ use wire::targets::TargetList;
 pub enum Message {
     /// The answer is the receiver's [`Exchange`].
     Exchange(Exchange),
-    /// The answer says whether the receiver reaches the target. It then stores that scrape, unless it runs an earlier release.
+    /// Asks the receiver to scrape a target. The answer says whether it reached the target. If so, the
+    /// receiver also stores that scrape, unless it runs an earlier release.
     Reach(TargetId),
     /// The answer is a [`NodeList`].
     List,

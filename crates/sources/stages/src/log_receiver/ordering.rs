@@ -28,6 +28,8 @@ struct Rule {
 enum SortKey {
     Number(i64),
     Text(String),
+    /// The year, the day of the year, and the month, day, hour, minute and second. Parts that the layout
+    /// lacks are `None`.
     Date(Option<i16>, Option<i16>, [Option<i8>; 5]),
     Modified(SystemTime),
 }

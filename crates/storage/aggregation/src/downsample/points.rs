@@ -62,6 +62,7 @@ impl Content {
         }
     }
 
+    /// Whether values may be interpolated between this sample and `next`, whose kind is `kind`.
     fn leads_to(&self, next: &Self, kind: Kind) -> bool {
         match (self, next) {
             (Self::Float(one), Self::Float(next)) => {
@@ -114,6 +115,8 @@ impl Points {
                 {
                     last.row = if stored.metadata.is_empty() { last.row } else { row };
                 }
+                // Different samples share this time. The row is kept, and nothing is interpolated to or from
+                // it.
                 Some(last) => (last.continues, points.keeps[row], before) = (false, true, Content::Isolated),
                 None => {
                     let continues = !is_reset && before.leads_to(&content, kind);
@@ -137,8 +140,11 @@ impl Points {
         points
     }
 
-    /// Numbers the samples. A segment whose interval is at least `interval_ns` is left unchanged, so that a rule downsamples each sample
-    /// only once.
+    /// Numbers the samples, counting also those that stored segments represent, and marks the segments that
+    /// stay unchanged.
+    ///
+    /// A segment whose interval is at least `interval_ns` stays, so that a rule downsamples each sample only
+    /// once. A segment with `may_hide_reset` instead stays exactly if the value decreases across it.
     fn count_samples(&mut self, rows: &RowColumns, interval_ns: i64) {
         let segments: Vec<Segment> = rows.rows().filter_map(|row| Segment::of_row(&row)).collect();
         let times_ns: Vec<i64> = self.samples.iter().map(|point| point.ts_ns).collect();

@@ -95,7 +95,7 @@ struct Listing {
     next: Option<PaginatedListOptions>,
     /// All keys up to this one were listed.
     last: String,
-    /// The value of `last` at the latest page that was cut short.
+    /// The key after which the listing was last resumed, because a truncated page had no continuation token.
     resumed_after: String,
     /// Whether the keys have been ascending so far. If not, the listing cannot be resumed after a key.
     is_sorted: bool,

@@ -177,6 +177,7 @@ impl Endpoint {
         }
         let scheme = if is_plain_http { "http" } else { "https" };
         let bucket = &config.bucketnames;
+        // With TLS, a bucket name with dots goes in the path too, for the same reason as above.
         let is_in_path =
             config.s3forcepathstyle || bucket.is_empty() || bucket.contains('.') && !is_plain_http;
         let is_virtual_hosted = !is_in_path && can_have_subdomain(host);

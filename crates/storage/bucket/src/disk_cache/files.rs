@@ -99,8 +99,9 @@ impl CacheFiles {
         }
     }
 
-    /// Limits the cache to the amount of space that remains free. The cache therefore shrinks to nothing before the disk is full, which
-    /// leaves room for the write-ahead log.
+    /// Limits the cache to half of its own size plus `free_bytes`, so that it is never larger than the space
+    /// that remains free. The cache therefore shrinks to nothing before the disk is full, which leaves room
+    /// for the write-ahead log.
     pub(super) fn fit_into(&self, free_bytes: u64) {
         let usable_bytes = free_bytes.saturating_add(self.bytes.load(Ordering::Relaxed));
         self.index.set_capacity(self.bytes_max.min(usable_bytes / 2));
@@ -119,6 +120,8 @@ impl CacheFiles {
             let (file, header) = self.read_header(key).inspect_err(|e| self.warn("read from", e)).ok()?;
             Some((file, header.filter(|header| header.key == key)?))
         };
+        // Writing no new chunks rewrites the file in the current version, or removes it if it cannot be
+        // decoded.
         open().or_else(|| {
             self.write(key, 0, &[]);
             open()

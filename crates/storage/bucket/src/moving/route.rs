@@ -31,7 +31,7 @@ pub enum Side {
 pub struct Route {
     pub previous: Bucket,
     pub new: Bucket,
-    /// `None` until a bucket has answered. It never changes from [`Side::New`].
+    /// `None` until a bucket has answered. Once it is [`Side::New`], it never changes.
     side: parking_lot::Mutex<Option<Side>>,
     /// Held while the side in use is being determined.
     asking: Mutex<()>,
@@ -111,6 +111,7 @@ impl Route {
             let position = self.read_position().await?;
             match &position.step {
                 Step::Switch { .. } => self.switch(&position.step).await?,
+                // A server that starts during a pause has not confirmed it, so it ends the pause.
                 Step::Pause { .. } if self.is_server.load(Ordering::Acquire) => {
                     position.append(&self.previous, &Step::Run).await?;
                 }
@@ -138,6 +139,7 @@ impl Route {
     /// Reads the latest step. Either bucket can report that the move has ended, so the other one may be unavailable.
     pub(super) async fn read_position(&self) -> Result<Position> {
         let step = Step::Switch { claim: String::new(), to: self.new.place() };
+        // The arrival marker in the new bucket counts as a switch that comes after all other steps.
         let arrival = Position { number: u64::MAX, step };
         let (arrived, read) = (pin!(target::has_arrived(&self.new)), pin!(Position::read(&self.previous)));
         match select(arrived, read).await {
@@ -150,7 +152,8 @@ impl Route {
         }
     }
 
-    /// Follows a [`Step::Switch`], if the new bucket is the one that got the copy.
+    /// Carries out a [`Step::Switch`]. Fails unless the new bucket has the arrival marker or the claim that
+    /// the step names.
     pub(super) async fn switch(&self, step: &Step) -> Result<()> {
         if target::has_arrived(&self.new).await? {
             *self.side.lock() = Some(Side::New);

@@ -51,7 +51,7 @@ impl Position {
         previous.create(&step_name(self.number.saturating_add(1)), bytes.into()).await.map(drop)
     }
 
-    /// Says that the process with `key` has finished its writes, and makes none during this pause.
+    /// Records that the process with `key` has finished its writes, and will not write during this pause.
     pub async fn confirm(&self, previous: &Bucket, key: &str) -> Result<()> {
         previous.put(&format!("{}/{key}", self.confirmation_folder()), Bytes::from_static(b"paused")).await
     }

@@ -12,7 +12,8 @@ use parking_lot::Mutex;
 
 const PREFIX: &str = "cluster/known-disks";
 const MAGIC: &str = "trefoil known disks";
-/// Time after which the same disks are written again, so that the age of the object tells when they were known.
+/// Time after which an unchanged list is written again, so that the object's age shows when the list was last
+/// current.
 const WRITE_AGAIN_NS: i64 = HOUR_NS;
 
 pub struct LocalList {
@@ -27,7 +28,8 @@ impl LocalList {
         Self { bucket: bucket.local_copy(), written: Mutex::default() }
     }
 
-    /// Returns the disks, and whether the copy is so recent that the bucket still has the mark of every release since.
+    /// Returns the saved disks, and whether the copy is recent enough that the bucket still has the marks of
+    /// all disks that were released after it was written.
     pub async fn read(&self, now_ns: i64) -> Option<(Vec<Disk>, bool)> {
         let bucket = self.bucket.as_ref()?;
         let name = bucket.list(PREFIX).await.ok()?.pop()?.name;

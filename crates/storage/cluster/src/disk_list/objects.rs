@@ -1,4 +1,9 @@
 //! The object names in the disk list, and how a listing of them is interpreted.
+//!
+//! - `cluster/disks/ID/NUMBER` is an announcement of a disk. The highest number counts.
+//! - `cluster/disks/ID/NUMBER.released-TIME` is a release mark, which ends the announcements up to that
+//!   number.
+//! - `cluster/disks/ID/NUMBER.lost` reports that rows of that announcement are missing.
 
 use crate::disks::Disk;
 use base::unit::HOUR_NS;
@@ -44,7 +49,7 @@ fn parse(name: &str) -> Option<(Arc<str>, u64, Option<i64>)> {
 pub struct Objects {
     /// Number of the newest announcement of each disk.
     pub newest: BTreeMap<Arc<str>, u64>,
-    /// The newest announcement number for each released disk.
+    /// For each disk with a release mark, the highest announcement number that is released.
     pub released: BTreeMap<Arc<str>, u64>,
     /// Ids of the listed disks whose newest announcement a server has reported as lost.
     pub lost: BTreeSet<Arc<str>>,

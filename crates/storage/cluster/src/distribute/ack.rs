@@ -1,7 +1,8 @@
-//! Encoding of acknowledgements: the number of rejected streams; for each its position, a number for the reason, and the
-//! numbers that belong to the reason. All are varints.
+//! Encoding of acknowledgements. The number of rejected streams comes first. Each stream then has its
+//! position, a code for the reason, and two numbers that belong to the reason. All are varints.
 //!
-//! Nodes of earlier versions send 0 as second number of a stream limit, and ignore it.
+//! Nodes of earlier versions send 0 as the second number of a stream limit, and ignore that number when they
+//! read it.
 
 use base::{Error, Result};
 use bytes::Bytes;

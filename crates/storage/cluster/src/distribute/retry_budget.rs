@@ -2,7 +2,7 @@
 
 use std::sync::{Mutex, PoisonError};
 
-/// One byte in this many may be sent a second time.
+/// At most 1/`SHARE` of the bytes may be sent a second time.
 const SHARE: usize = 20;
 /// Maximum number of bytes that are saved up for second tries.
 const SAVED_BYTES_MAX: usize = 16 << 20;

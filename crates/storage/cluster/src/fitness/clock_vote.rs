@@ -1,4 +1,9 @@
 //! Decides whether this node's clock is the wrong one.
+//!
+//! This node and the peers that agree with it are counted against the largest group of other peers that agree
+//! with each other. If this node's side is larger, its clock is right; if it is smaller, the clock is wrong.
+//! In a tie, such as between two nodes, the clock is wrong if it has stepped away from a peer that it agreed
+//! with before.
 
 use base::unit::SECOND_NS;
 
@@ -45,6 +50,7 @@ impl ClockVote {
             step_ns.saturating_abs() >= STEP_MIN_NS
                 && ahead_ns.saturating_add(step_ns).saturating_abs() <= TOLERANCE_NS
         };
+        // The first dissenting peer with which this clock would agree if it had not stepped.
         let abandoned_ns = dissenting.iter().copied().find(agreed_before_step);
         // After a tie, a wrong clock still counts as wrong: the majority may just have lost a node.
         self.is_wrong |= rivals.len() > own_votes || abandoned_ns.is_some();

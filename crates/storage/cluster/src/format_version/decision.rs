@@ -74,6 +74,11 @@ pub struct Evidence {
 
 impl Evidence {
     /// Returns the format version to store first, for a release that reads versions up to `reads`.
+    ///
+    /// The starting point is the version of the data directory. Without one, it is guessed from the members
+    /// and the bucket's folders, and only an installation without signs of earlier use gets `reads`. The
+    /// result is raised to cover the formats whose folders exist, and is capped at the version that all other
+    /// members can read.
     pub fn first_version(&self, reads: u32) -> u32 {
         let of_members = self.others.iter().map(|member| member.reads_format()).min();
         let has = |folder: &str| self.folders.iter().flatten().any(|found| found == folder);

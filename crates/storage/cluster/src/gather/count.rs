@@ -38,6 +38,8 @@ impl Network {
 
     /// Sends the count to the querier that caches the blocks of the selection's time range. `None` if that is this node.
     pub fn count(self: Arc<Self>, selection: &Selection) -> Option<BoxFuture<'static, Result<Vec<Run>>>> {
+        // Rendezvous hashing: the same tenant and hour always select the same querier while the members stay
+        // the same.
         let hour = selection.range.start_ns.div_euclid(HOUR_NS) as u64;
         let tenant = xxh3_64(selection.tenant.as_str().as_bytes());
         let rank =

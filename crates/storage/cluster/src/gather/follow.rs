@@ -41,6 +41,7 @@ const QUEUED_EVENTS: usize = 64;
 /// Event for a time in which an unknown number of batches may have been missed.
 const GAP: FollowEvent = FollowEvent::Missed(0);
 
+/// The tags of the two kinds of event in an answer.
 const MISSED: u64 = 0;
 const BATCH: u64 = 1;
 
@@ -154,6 +155,7 @@ async fn follow_node(
 ) {
     let Ok(body) = serde_json::to_vec(&message).map(Bytes::from) else { return };
     let Ingester { transport, address, is_active } = ingester;
+    // `is_loss_told` ensures that one loss of contact is reported once, and not after every retry.
     let (mut is_in_contact, mut is_loss_told, mut asked_before) = (!is_late, false, Instant::now());
     loop {
         let (asked, was_active) = (Instant::now(), is_active());

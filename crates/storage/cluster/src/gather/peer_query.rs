@@ -1,5 +1,11 @@
 //! A query to all ingesters: which nodes to query, and what their answers say about rows that are still
 //! missing.
+//!
+//! The caller works in rounds. `ingesters` returns the first targets, which are queried for their own rows.
+//! `accept` records each answer, which also lists the write-ahead logs that the node has copies of.
+//! `next_targets` then returns the nodes with copies of the logs whose writers are silent. If rows may still
+//! be missing, it returns the silent nodes for a last try. Finally, `warning` names the nodes whose rows
+//! could not be read.
 
 use super::{ANSWER_TIMEOUT, Network, RECENT, STREAMS, earlier_release, message};
 use crate::disk_list::UNKNOWN_INGESTERS;

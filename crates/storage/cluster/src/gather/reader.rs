@@ -1,4 +1,8 @@
 //! Reads recent rows from other nodes in parts of growing size.
+//!
+//! Each node has its own position. `read_part` queries the nodes that are furthest behind, and then any nodes
+//! whose copies are needed because another one is silent. The part is complete only up to the earliest
+//! position among the nodes that have more rows, whose time it reports as `end_ns`.
 
 use super::peer_query::{PeerQuery, Target};
 use base::Result;

@@ -48,8 +48,9 @@ impl Gossip {
         }
     }
 
-    /// Judges a starting node that could not read the bucket. One success of a peer suffices, because the node may have been unfit
-    /// before its restart, and must not take work or clients meanwhile.
+    /// Marks a starting node that could not read the bucket as unfit if a peer can read it. One success of a
+    /// peer suffices, because the node may have been unfit before its restart, and must not take work or
+    /// clients meanwhile.
     pub(super) async fn judge_start_without_bucket(&self) {
         if self.ask_for_probe(Access::Read).await {
             let failure = "its first request has failed".to_owned();

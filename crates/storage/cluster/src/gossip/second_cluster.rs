@@ -36,6 +36,9 @@ impl Gossip {
         }
     }
 
+    /// Looks in the presence records for a running server or cluster with another secret or, if this node is
+    /// new, without a join address in common. Returns a conflict if that is a single server, if it rejects
+    /// this node's credentials, or if it does not become a member within `CALL_WAIT`.
     async fn check_presence(&self, resolved: &JoinTargets) -> Result<()> {
         let (own, listing) = (self.record(), self.presence.read().await?);
         // Members may have join addresses of their own, and a name that cannot be resolved yet may lead to the cluster.

@@ -30,7 +30,8 @@ enum Duty {
     StandBy,
 }
 
-/// Limits the work in the bucket to one round for each interval of the presence record, although duties are checked at each tick.
+/// Limits the work in the bucket to one round per renewal interval of the presence record, although duties
+/// are checked at each tick.
 struct Schedule {
     next_round: Instant,
     rounds_as_keeper: u64,

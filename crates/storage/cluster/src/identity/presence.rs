@@ -61,12 +61,12 @@ struct State {
     own: Option<(String, Record)>,
     /// Name of a newer record whose renewal has not finished.
     unfinished: Option<String>,
-    /// Records at the last listing; `None` if this process has not been watching since.
+    /// The names of the records at the last listing. `None` before the first renewal, and after `pause`.
     listed: Option<BTreeSet<String>>,
     stranger: Option<Sighting>,
 }
 
-/// A new record of a process that is no healthy member.
+/// A new record that was written by a process which is not a healthy member.
 struct Sighting {
     record: Record,
     at: Instant,
@@ -83,7 +83,7 @@ pub struct Listing {
 }
 
 impl Presence {
-    /// The records in `bucket`. The records of healthy `members` are no strangers.
+    /// Opens the records in `bucket`. Records that healthy `members` write do not count as conflicts.
     pub fn new(bucket: Bucket, members: Members) -> Self {
         Self { bucket, members, is_single_server: false, state: Mutex::default() }
     }
@@ -130,7 +130,8 @@ impl Presence {
         record.single.as_ref().is_some_and(|single| single.disk == self.members.own().disk_id())
     }
 
-    /// Whether `listing` has a record that [`Presence::find_running`] passes over although its writer may be running.
+    /// Whether `listing` has a record from this process's own disk whose writer may still be running, on a
+    /// clone of the disk. [`Presence::find_running`] ignores such records.
     pub(super) fn may_have_clone(&self, listing: &Listing) -> bool {
         listing.records.iter().any(|record| record.may_answer() && self.is_of_own_disk(record))
     }
@@ -261,6 +262,8 @@ impl Presence {
             let mut known = listed.clone().unwrap_or_default();
             known.insert(name.clone());
             let listing = self.list(&known).await?;
+            // The first listing may still contain records of processes that have ended, so it is not searched
+            // for conflicts.
             if listed.is_some()
                 && let Some(stranger) = listing.records.iter().find(|record| !self.is_connected(record))
             {

@@ -132,6 +132,9 @@ impl SingleServerClaim {
         })
     }
 
+    /// Runs one round: completes a pending admission, renews the presence record, and checks the id when that
+    /// is due. Fails if another server is found at admission, or if one that started earlier writes a record
+    /// during the probation period.
     async fn round(&self) -> Result<()> {
         if self.state.lock().admission.is_none() && !self.admit().await? {
             return Ok(());

@@ -47,6 +47,9 @@ impl BucketList {
         Self { clock: bucket.clock().clone(), bucket, own_name, state: Mutex::default() }
     }
 
+    /// Writes a new object with this node's address, deletes outdated objects, and returns the current
+    /// addresses of the other nodes. Within `RENEWAL_NS` of the last reading, it returns the cached addresses
+    /// instead.
     async fn renew_and_read(&self, own_address: &str) -> Result<Vec<String>> {
         let now_ns = self.clock.now_ns();
         if let Some((read_ns, addresses)) = &self.state.lock().read

@@ -54,7 +54,7 @@ impl Ledger {
                 unfinished.filter(|((_, at), _)| *at > state.stored_to).map(|(_, disks)| disks.clone()),
             );
         }
-        // Nobody knows who has copies of rows from an earlier process.
+        // The holders of copies of replayed rows are unknown, so these rows count as having no copies.
         if state.replayed.is_some() {
             rows.insert(Disks::new());
         }

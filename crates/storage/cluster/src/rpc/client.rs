@@ -177,10 +177,9 @@ impl Client {
         connections.entry(route.clone()).or_default().clone()
     }
 
-    /// Called when a request got no answer within `timeout`. If nothing at all arrives over its connection any more, the next requests
-    /// to the node open new ones.
-    ///
-    /// A node that only takes long for its answer still answers pings, and keeps its connections.
+    /// Drops the silent connections to a node after a request on `route` got no answer within `timeout`, so
+    /// that the next requests open new ones. It does nothing if bytes still arrive on that route: a node that
+    /// is merely slow still answers pings, and keeps its connections.
     fn forget_silent_connections(&self, route: &Route, timeout: Duration) {
         let silence = timeout.min(SILENCE_MAX);
         let mut connections = self.connections.lock();

@@ -1,7 +1,8 @@
 //! Protects the connections between nodes.
 //!
-//! With a shared secret both sides show the same key ([`secret`]), so there are no certificates to issue or renew. With files both sides
-//! show a certificate of a common CA. With neither, connections are plain.
+//! With a shared secret, both sides present the same key ([`secret`]), so there are no certificates to issue
+//! or renew. With certificate files, both sides present a certificate from a common CA. With neither,
+//! connections are not encrypted.
 
 mod secret;
 

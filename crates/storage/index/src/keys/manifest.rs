@@ -162,6 +162,9 @@ fn take_whole_name(input: &mut &[u8], prefixes: &mut HashSet<Arc<String>>) -> Op
     Some(BlockName { prefix: prefixes.get(&prefix)?.clone(), hash })
 }
 
+/// Reads a block name in the version 2 format. It starts with a varint that holds the number of its prefix,
+/// and in the lowest bit whether a hash follows. The text of a prefix is stored only at its first use, where
+/// it is added to `prefixes`.
 fn take_name(input: &mut &[u8], prefixes: &mut Vec<Arc<String>>) -> Option<BlockName> {
     let code = varint::take(input)?;
     let (number, has_hash) = (usize::try_from(code >> 1).ok()?, code & 1 == 1);

@@ -1,4 +1,10 @@
-//! Writes a key index, either from new entries or by merging other indexes. It keeps one part of each input in memory at a time.
+//! Writes a key index, either from new entries or by merging other indexes. It keeps one part of each input
+//! in memory at a time.
+//!
+//! The merger does no I/O: the caller repeats `KeyMerger::step`, and fetches or stores what it asks for. In
+//! each round, every open part has one segment decoded, and the smallest of the last keys of these segments
+//! is the bound. If a waiting part starts below the bound, it is fetched first. Otherwise the entries up to
+//! the bound are sorted, and written in full segments.
 
 use super::part::{Directory, PartWriter, SEGMENT_ENTRIES};
 use super::sort::EntrySorter;
@@ -206,6 +212,8 @@ impl OpenPart {
             let (entries, mut count) = (self.entries.as_mut_slice(), 0);
             segment.decode(bytes.unwrap_or_default(), numbers.len(), |old| {
                 let number = numbers[block_of(old) as usize];
+                // Every entry is written, but `count` only advances past those that are kept. The next entry
+                // overwrites one that is left out.
                 entries[count] = entry(old, number);
                 count += usize::from(number != LEFT_OUT);
                 true

@@ -24,11 +24,13 @@ impl EntrySorter {
         }
         let (min, max) =
             entries.iter().fold((u64::MAX, u64::MIN), |(min, max), entry| (min.min(*entry), max.max(*entry)));
+        // The shift divides the range from `min` to `max` into at most four buckets per entry.
         let shift = (max - min).ilog2().saturating_sub(entries.len().ilog2() + 1);
         let bucket = |entry: u64| ((entry - min) >> shift) as usize;
         self.positions.clear();
         self.positions.resize(bucket(max) + 1, 0);
         entries.iter().for_each(|entry| self.positions[bucket(*entry)] += 1);
+        // Turn the count of each bucket into its start position.
         let (mut position, mut fullest) = (0, 0u32);
         for count in &mut self.positions {
             fullest = fullest.max(*count);
@@ -42,6 +44,7 @@ impl EntrySorter {
             sorted[*position as usize] = *entry;
             *position += 1;
         }
+        // An insertion sort orders the few entries within each bucket.
         for from in 1..sorted.len() {
             let (entry, mut to) = (sorted[from], from);
             while to > 0 && sorted[to - 1] > entry {

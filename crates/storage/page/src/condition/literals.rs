@@ -76,6 +76,10 @@ fn escape(literal: &[u8]) -> String {
 }
 
 /// Returns the best set of literals such that every match contains at least one of them.
+///
+/// The candidates are the prefixes of the expression, and the literals of its required parts. In a
+/// concatenation, the prefixes of each suffix are candidates too, so that `\d+ms` gives `ms`. `better`
+/// chooses among them.
 fn required(hir: &Hir) -> Option<Vec<Vec<u8>>> {
     let own = prefixes(hir);
     let inner = match hir.kind() {
@@ -145,7 +149,9 @@ pub fn lowercase_texts(regex: &GoRegex) -> Option<Vec<Vec<u8>>> {
     is_useful.then_some(texts)
 }
 
-/// Returns, for each alternative of the expression, lower-case pieces of text that all occur in every match, ignoring case.
+/// Returns, for each alternative of the expression, lower-case pieces of text that all occur in every match
+/// of that alternative, ignoring case. For example, `Foo.*bar|baz` gives `[["foo", "bar"], ["baz"]]`. An
+/// empty list of pieces means that nothing is known.
 pub fn lowercase_pieces(regex: &GoRegex) -> Vec<Vec<Vec<u8>>> {
     pieces_of_alternatives(regex, None)
 }

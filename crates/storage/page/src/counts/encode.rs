@@ -181,7 +181,11 @@ impl RunCells {
     }
 }
 
-/// Raw content of the section.
+/// Builds the raw content of the section: the names, the levels, the cell width in minutes, the cell numbers
+/// of each run, and the counts.
+///
+/// A run's first cell number is stored as the zigzag-encoded difference from the first cell number of the
+/// previous run. Each further one is stored as the number of cells that it skips.
 fn raw_section(summary: &MetadataSummary<'_>, cells: &RunCells, minutes: i64) -> Vec<u8> {
     let mut out = Vec::new();
     for list in [&summary.names, &summary.levels] {

@@ -56,7 +56,8 @@ struct PageTemplates {
     stream_locations: Arc<[StreamLocation]>,
     /// The template of each line.
     template_ids: OnceLock<Arc<Vec<u32>>>,
-    /// A cache for each table, at the position of its first stream. Other entries stay empty.
+    /// One entry per stream. A table's cache is at the index of its `template_ids` stream. Other entries stay
+    /// empty.
     table_caches: Vec<TableCache>,
     heap_bytes: usize,
 }

@@ -1,4 +1,9 @@
-//! Bodies of a page that is scanned: read completely, for some rows, or not at all if columns are enough.
+//! Reads and filters the bodies of a page during a scan.
+//!
+//! Restoring bodies from columns is expensive, so there are several ways to avoid it. `search_columns` tests
+//! a text condition on the columns, `failing_by_tails` restores only the ends of lines, and `project_fields`
+//! restores only some fields. `BodyReader::load` restores whole bodies: only the requested rows if they are
+//! few, and otherwise all rows.
 
 use super::BODIES_TAG;
 use super::body_ends::BodyEnds;
@@ -119,8 +124,8 @@ pub fn search_columns(
     Ok(Some(ColumnMatches { candidates, undecided }))
 }
 
-/// Returns the rows that contain a text required by `expression`, and the rows that certainly match. Returns `None` if the columns cannot
-/// be searched for it.
+/// Returns two sets of rows: those that contain one of the texts that `expression` requires, and those that
+/// certainly match. Returns `None` if the columns cannot be searched for the expression.
 fn search_expression(
     columns: &line::Reader<'_>,
     row_count: usize,
@@ -149,7 +154,8 @@ fn search_expression(
 }
 
 impl<'b> BodyReader<'b> {
-    /// Opens the bodies of a page. `lines` is the result of [`open_lines`]. Without `is_needed`, only lengths can be read.
+    /// Opens the bodies of a page. `lines` is the result of [`open_lines`]. If `is_needed` is false, only the
+    /// lengths of the bodies can be read.
     ///
     /// # Errors
     /// [`base::ErrorKind::Corrupt`].

@@ -15,7 +15,8 @@ use std::sync::Arc;
 
 /// The code of a metadata set that lacks this name.
 const NONE: u32 = 0;
-/// The code of a value that occurs for the first time. Higher codes refer to earlier values by index.
+/// The code of a value that occurs for the first time. A later occurrence has the code `FIRST_KNOWN` plus the
+/// index of the value, so the values `a b a b` get the codes 1 1 2 3.
 const NEW: u32 = 1;
 const FIRST_KNOWN: u32 = 2;
 
@@ -123,6 +124,8 @@ fn corrupt() -> Error {
     Error::corrupt("metadata: wrong dictionary")
 }
 
+/// Splits a stored dictionary, which consists of the number of values (at most `count_max`), their lengths,
+/// their bytes, and the byte planes of the codes.
 fn split(raw: &[u8], count_max: usize) -> Result<DictionaryParts<'_>> {
     let mut rest = raw;
     let count = varint::take(&mut rest).filter(|count| *count <= count_max as u64).ok_or_else(corrupt)?;
@@ -161,6 +164,8 @@ pub fn read(raw: &[u8], set_count: usize) -> Result<OptionalTexts> {
     let (mut next, mut restored_bytes) = (FIRST_KNOWN, 0);
     for (span, code) in spans.iter_mut().zip(planes::decode(codes, set_count)?) {
         let is_new = code == NEW;
+        // `next` is the code that the next new value gets, so a code from `next` upwards refers to a value
+        // that has not occurred yet.
         let known = by_code.get(if is_new { next } else { code } as usize).filter(|_| code < next);
         *span = *known.ok_or_else(corrupt)?;
         next += u32::from(is_new);

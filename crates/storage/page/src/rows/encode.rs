@@ -1,4 +1,9 @@
 //! Encodes the rows of a page into sections.
+//!
+//! `encode` writes the times, the body lengths and the metadata, and then the bodies in the column format of
+//! their signal or as text. Finally it builds the filters and row counts, whose bytes go to the search region
+//! instead of the page body. Span pages with a summary have another order of sections, which
+//! `encode_spans_with_summary` writes.
 
 use super::column_choice::prefers_columns;
 use super::dictionary_column::ValueColumn;
@@ -142,7 +147,8 @@ pub fn encode(signal: Signal, rows: &RowBuffer<'_>, options: SealOptions) -> Res
     Ok(EncodedRows { has_columns, has_references, line_keys, writer, search, summary: None, bounds })
 }
 
-/// Templates and columns of log lines, if `options` permit them and the lines have enough in common.
+/// Encodes log lines as templates and columns. Returns `None` if `options` ask for text or the lines have too
+/// little in common.
 fn encode_lines(rows: &RowBuffer<'_>, options: SealOptions) -> Option<EncodedLines> {
     let RowBuffer { ts_ns, lengths, text, metadata, .. } = rows;
     if options.encoding == BodyEncoding::Text {
@@ -154,7 +160,8 @@ fn encode_lines(rows: &RowBuffer<'_>, options: SealOptions) -> Option<EncodedLin
     line::encode_with(text, lengths, allow_few_lines, sources.as_ref(), options.has_keys)
 }
 
-/// Encodes spans with a summary and dictionaries. The sections that a search reads are neighbours, so that they take one read.
+/// Encodes spans with a summary and dictionaries. The sections that a search needs are adjacent, so that one
+/// read fetches them all.
 fn encode_spans_with_summary(rows: &RowBuffer<'_>) -> Result<EncodedRows> {
     let RowBuffer { ts_ns, lengths, text, metadata, .. } = rows;
     let mut writer = SectionWriter::default();

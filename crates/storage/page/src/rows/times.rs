@@ -1,8 +1,9 @@
 //! Times of rows (`docs/internals/format/page.md`, "TIMES").
 //!
-//! A long run has a column of its own, and shorter neighbouring runs share one. A column stores the *rises* of its runs: the
-//! differences between neighbouring times, less the smallest difference of the run. So runs of steady but different rates can
-//! share a column at no cost.
+//! A long run has a column of its own, and shorter neighbouring runs share one. A *rise* is the difference
+//! between two neighbouring times. A column stores each rise minus the smallest rise of its run, so runs of
+//! steady but different rates can share a column at no cost. The times 100, 110, 120, 135 are stored as the
+//! first time 100, the smallest rise 10, and the numbers 0, 0, 5.
 
 use crate::codec::{self, Codec};
 use base::{Error, Result};
@@ -88,7 +89,8 @@ impl SectionEncoder {
     }
 }
 
-/// Greatest common divisor of `numbers`. It is not 1 if times are whole milliseconds, for example.
+/// Greatest common divisor of `numbers`. For example, it is a multiple of 1,000,000 if all times are whole
+/// milliseconds.
 fn common_divisor(numbers: &[u64]) -> u64 {
     let mut divisor = 0;
     for number in numbers {

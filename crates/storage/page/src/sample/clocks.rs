@@ -17,6 +17,9 @@ use std::ops::Range;
 const PLACES_MAX: usize = 8;
 
 /// Appends the timestamps of `lanes`, none of which may be empty.
+///
+/// The longest lanes are placed first, so that shorter lanes can be slices of their clocks. The lanes `[20,
+/// 30]` and `[10, 20, 30]` share the clock `[10, 20, 30]`, in which they start at positions 1 and 0.
 pub fn encode(lanes: &[&[i64]], out: &mut Vec<u8>) {
     let mut longest_first: Vec<usize> = (0..lanes.len()).collect();
     longest_first.sort_by_key(|lane| Reverse(lanes[*lane].len()));
@@ -46,7 +49,8 @@ struct ClockBuilder<'a> {
 }
 
 impl<'a> ClockBuilder<'a> {
-    /// A clock that contains `lane`, and the position at which it starts there. Without such a clock, `lane` becomes one.
+    /// Returns the index of a clock that contains `lane`, and the position at which the lane starts in it. If
+    /// no such clock is found, `lane` is added as a new clock.
     fn find_or_add(&mut self, lane: &'a [i64]) -> (u32, u32) {
         let places = lane.first().and_then(|first| self.places.get(first));
         let contains_lane = |(clock, start): &&(u32, u32)| {

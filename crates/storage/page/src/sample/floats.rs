@@ -24,7 +24,8 @@ struct ScaledFloats {
 }
 
 impl ScaledFloats {
-    /// Encodes `values` with `scale`; `None` if more than an eighth of them would be exceptions.
+    /// Encodes `values` with `scale`. Returns `None` if there would be more than `values.len() / 8 + 1`
+    /// exceptions.
     fn new(scale: Scale, values: &[f64]) -> Option<Self> {
         let exceptions_max = values.len() / 8 + 1;
         let mut exceptions = Vec::new();
@@ -32,8 +33,9 @@ impl ScaledFloats {
         for (at, value) in values.iter().enumerate() {
             match scale.to_integer(*value) {
                 Some(integer) => {
-                    // Each exception repeats the previous integer (leading ones, the first integer), so that it does not widen the column's
-                    // range.
+                    // An exception's place in the column repeats the previous integer, so that it does not
+                    // widen the column's range. Exceptions at the start have no previous integer, and get the
+                    // first one here.
                     if integers.len() == exceptions.len() {
                         integers.fill(integer);
                     }
@@ -53,7 +55,8 @@ impl ScaledFloats {
         self.column.bits + EXCEPTION_BITS * self.exceptions.len() as u64
     }
 
-    /// Encodes `values` with the scale that takes the fewest bits.
+    /// Encodes `values` with the scale that takes the fewest bits. It tries the families of scales in order,
+    /// and stops after a family once the best encoding needs at most `GOOD_BITS` per value.
     fn with_best_scale(values: &[f64]) -> Option<Self> {
         let good_bits = GOOD_BITS * values.len() as u64;
         let mut best: Option<Self> = None;

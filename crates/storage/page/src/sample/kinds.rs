@@ -38,7 +38,8 @@ impl RowKinds {
         (0..self.rows as u32).map(move |row| !self.has_no_floats && others.next_if_eq(&row).is_none())
     }
 
-    /// Appends the stored form.
+    /// Appends the number of rows that are not floats, and then, for each such row, the number of floats
+    /// since the previous one. If the run has no floats, only the first number is written.
     pub fn put(&self, out: &mut Vec<u8>) {
         varint::put(out, self.other_count() as u64);
         let mut next = 0;

@@ -24,6 +24,9 @@ const PARENT: u32 = 3;
 /// Encodes the parents, and returns the content of two sections: the code of each row, and the stored ids. `traces` has the trace number of
 /// each row, which is less than `trace_count`. `ids` has the span id and the parent id of each row.
 pub fn encode(traces: &[u32], trace_count: usize, ids: &[(SpanId, SpanId)]) -> (Vec<u8>, Vec<u8>) {
+    // Maps a trace and an id to the code that refers to this id. The first loop enters all span ids, because
+    // a parent may come after its child. The second loop adds each parent id that had to be stored, so that
+    // siblings can refer to it.
     let mut codes_by_id: HashMap<(u32, SpanId), u32, foldhash::fast::RandomState> =
         HashMap::with_capacity_and_hasher(ids.len(), Default::default());
     let mut trace_lengths = vec![0u32; trace_count];
@@ -72,6 +75,9 @@ pub fn decode(
 
 /// Like [`decode`], for only `rows`. These must ascend, and include all rows of their traces.
 ///
+/// It copies the codes, ids and trace numbers of these rows, and resolves them as if they were a whole page.
+/// Places stay valid because they count only the rows of one trace.
+///
 /// # Errors
 /// [`base::ErrorKind::Corrupt`].
 pub fn decode_rows(
@@ -88,6 +94,7 @@ pub fn decode_rows(
     let (mut own_ids, mut counted_rows, mut earlier_ids) = (Vec::new(), 0, 0u32);
     for row in rows.iter().map(|row| *row as usize) {
         let code = *all_codes.get(row).ok_or_else(corrupt)?;
+        // The index of a stored id is the number of earlier rows with the code `STORED_ID`.
         if code == STORED_ID {
             let between = all_codes.get(counted_rows..row).ok_or_else(corrupt)?;
             earlier_ids += between.iter().map(|code| u32::from(*code == STORED_ID)).sum::<u32>();

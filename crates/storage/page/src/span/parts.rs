@@ -49,6 +49,7 @@ impl<'a> SpanParts<'a> {
             return None;
         }
         let form = after_duration;
+        // Skip the form: two bytes for kind and status, then the name and the status message.
         let mut extra = form.get(2..)?;
         varint::take_bytes(&mut extra)?;
         varint::take_bytes(&mut extra)?;

@@ -1,7 +1,9 @@
 //! Trace ids: each distinct id once, and the number of each row's id.
 //!
-//! Spans of one trace are close together, and concurrent traces have similar numbers. So each row stores the difference between its trace
-//! number and that of the previous row, which is small.
+//! Traces are numbered in order of first occurrence. Spans of one trace are close together, and concurrent
+//! traces have similar numbers. So each row stores a small code: 0 for a new trace, and otherwise 1 plus the
+//! zigzag-encoded difference from the previous row's trace number. The traces A B B A have the numbers 0 1 1
+//! 0 and the codes 0 0 1 2.
 
 use super::parts::TRACE_ID_BYTES;
 use crate::bitmap::Bitmap;

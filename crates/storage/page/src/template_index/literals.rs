@@ -6,7 +6,14 @@ use hashbrown::HashMap;
 use model::varint;
 use std::ops::Range;
 
-/// Appends the literals of `templates` in the order of their first use.
+/// Appends the distinct literals of `templates` in the order of their first use, each with the ranges of
+/// template numbers that use it. The output has three parts:
+///
+/// - Heads: for each literal, its first template as a difference from that of the previous literal, and the
+///   size of its list in bytes.
+/// - Lists: for each literal, the length of its first range, and then the gap and the length of each further
+///   range.
+/// - The literals, each followed by `TERMINATOR`.
 pub fn put_literals<'t>(templates: impl Iterator<Item = &'t [u8]>, out: &mut Vec<u8>) {
     let mut positions: HashMap<&[u8], usize, foldhash::fast::RandomState> = HashMap::default();
     // Neighbouring templates are similar, so the templates of a literal form few ranges.

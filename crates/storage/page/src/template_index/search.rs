@@ -1,4 +1,9 @@
 //! Finds the rows of a block that match a request, using only the verdict for each template.
+//!
+//! A *cell* is one time interval of one run. The *postings* of a template list the cells that contain its
+//! rows, with the number of rows in each. `matches` adds up the postings of the templates that always match,
+//! and marks the cells of those that may match as undecided. `of_run` then tells whether a run can be
+//! skipped, counted from the index, or must be read.
 
 use super::read::TemplateIndex;
 use super::verdicts::verdicts;

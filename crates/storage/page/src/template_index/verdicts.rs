@@ -1,4 +1,13 @@
 //! Tests a [`TemplateQuery`] on each template of an index.
+//!
+//! Every step yields one verdict per template. Verdicts are combined with `min` for "and" and `max` for "or".
+//! From the inside out:
+//!
+//! - `find` searches the distinct literals for a probe, and `of_literals` passes their verdicts on to their
+//!   templates.
+//! - `of_pattern` requires all probes of an alternative, any alternative of a requirement, and all
+//!   requirements.
+//! - `verdicts` requires any pattern of a condition, and all conditions.
 
 use super::read::TemplateIndex;
 use crate::condition::PreparedRegex;
@@ -44,7 +53,8 @@ impl IndexSearch<'_> {
         let index = self.index;
         let mut verdicts =
             self.same(if pattern.requirements.is_empty() { Verdict::Maybe } else { Verdict::Always });
-        // The literals that contain the first probe of an alternative. They include every literal that matches on its own.
+        // The literals that contain the first probe of any alternative of the last requirement. They include
+        // every literal that the expression matches on its own.
         let mut candidates = Vec::new();
         for Requirement { alternatives, is_lowercase } in &pattern.requirements {
             let text: &[u8] = if *is_lowercase {
@@ -68,6 +78,8 @@ impl IndexSearch<'_> {
                 return Ok(verdicts);
             }
         }
+        // An unanchored expression that matches the fixed text between two variables matches every line of
+        // the template.
         if let Some(PreparedRegex { regex, .. }) = &pattern.unanchored {
             let is_match = |literal: &usize| {
                 let text = &index.text[index.text_range(*literal)];
@@ -104,6 +116,7 @@ fn find(probe: &Probe, index: &TemplateIndex, text: &[u8]) -> Vec<(usize, Verdic
         let right = side_verdict(&probe.suffix, behind.first(), behind.starts_with(&probe.suffix));
         let verdict = left.min(right).min(probe.verdict_max);
         found.extend((verdict != Verdict::Never).then_some((literal, verdict)));
+        // Skip the rest of the literal if no further occurrence could improve its verdict.
         from = if verdict == probe.verdict_max { range.end } else { start + 1 };
     }
     found

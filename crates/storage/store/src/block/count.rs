@@ -29,8 +29,8 @@ pub enum StoredCounts {
     OfBlock,
 }
 
-/// Rows computed from counts. Each stands for rows of one group of streams, and has the ordinal of one of
-/// them.
+/// Rows computed from counts. Each entry represents one group of streams, and has the ordinal of one stream
+/// in that group.
 pub type CountedRows = Vec<(u32, ReducedRows)>;
 
 /// Maximum number of groupings that are cached for a page.
@@ -121,7 +121,7 @@ impl<'a> VisibleCounts<'a> {
         Self { page, table, grouped_counts: &hidden.grouped_counts, hidden: Some(&hidden.rows) }
     }
 
-    /// Number of the visible ones among the `rows` of the run at `position`.
+    /// Returns how many of the `rows` rows of the run at `position` are not hidden.
     fn rows_of(&self, position: u32, rows: u64) -> u64 {
         rows.saturating_sub(self.hidden.map_or(0, |hidden| hidden.count_in(position).into()))
     }
@@ -240,6 +240,8 @@ impl Block {
         };
         let single_runs: Vec<Option<Vec<(u32, RunStats)>>> =
             visible.iter().zip(&cached).map(single_runs).collect();
+        // For each page, take the counts and runs of its groups, or those of its single runs if it has no
+        // groups.
         let pages = visible.iter().zip(&cached).zip(&single_runs).map(|((visible, grouped), single)| {
             let single = single.as_ref().map(|runs| (visible.table, runs));
             let groups = || grouped.groups.as_ref().map(|groups| (Some(&groups.counts), &groups.runs));
@@ -261,8 +263,8 @@ impl Block {
         Ok(accumulator.into_rows())
     }
 
-    /// Groups `runs` by the labels that `request` tells apart. Returns the first ordinal of the group of each
-    /// run.
+    /// Groups `runs` by the labels that `request` distinguishes. Returns, for each run, the ordinal of the
+    /// first stream in its group, which identifies the group.
     pub(super) fn group_runs(&self, runs: &[PlannedRun], request: &ScanRequest) -> Result<Vec<u32>> {
         let ordinals = runs.iter().map(|run| run.ordinal);
         match request.merge_labels() {

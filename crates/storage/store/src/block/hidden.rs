@@ -61,7 +61,8 @@ impl PageVerdict {
     }
 }
 
-/// The rows that some deletions hide in one block, as far as they are known. The default is for no deletion.
+/// The rows that a set of deletions hides in one block, as far as they are known. The default value has no
+/// deletions.
 #[derive(Clone, Debug, Default)]
 pub struct HiddenPages {
     /// The deletions, ascending.

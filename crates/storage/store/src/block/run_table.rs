@@ -12,7 +12,8 @@ use page::Page;
 pub struct RunTable {
     /// Runs in the order of the pages.
     pub runs: Vec<RunStats>,
-    /// Number of the runs of all streams up to each ordinal. A list for each stream would take four times as much memory.
+    /// For each stream ordinal, the total number of runs of this stream and all earlier streams. A separate
+    /// list for each stream would take four times as much memory.
     pub stream_ends: Vec<u32>,
     /// Present if the block has time slices. Otherwise the runs are in the order of their streams.
     pub slices: Option<SlicedRuns>,

@@ -83,8 +83,8 @@ pub struct TakenRecords {
 }
 
 impl TakenRecords {
-    /// Says that the WAL `writer` has another name since `at_ns`. To programs that do not know this, it is a
-    /// record that does not exist.
+    /// Creates a marker that says that the WAL `writer` was renamed at `at_ns`. A program that does not know
+    /// such markers reads it as a taken record in a segment that does not exist.
     pub fn retirement(writer: &str, at_ns: i64) -> Self {
         Self { writer: writer.to_owned(), segment: u64::MAX, from: 0, to: 0, at_ns }
     }
@@ -111,7 +111,8 @@ impl Checkpoint {
 /// Description of a part: an object with some of the blocks of one day.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PartMeta {
-    /// Number of the object for which the part was first written. With `nonce`, it makes the key.
+    /// Sequence number of the catalogue object for which the part was first written. The part's key is built
+    /// from this number and `nonce`.
     pub sequence: u64,
     /// Random number, so that a key is never used for other bytes, and a repair never meets a damaged object.
     pub nonce: u64,
@@ -140,7 +141,7 @@ impl PartMeta {
     }
 }
 
-/// The parts that have the blocks of a snapshot or a repair. Empty if the object has its blocks itself.
+/// The parts that hold the blocks of a snapshot or a repair. Empty if the object lists its blocks inline.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct PartList {
     /// The parts.
@@ -164,7 +165,7 @@ pub struct Header {
     pub writer: String,
     /// Random number, so that two writers never write the same bytes.
     pub nonce: u64,
-    /// Only in an outline: it has all blocks with rows from this time on.
+    /// Set only in an outline, which lists all blocks that have rows at or after this time.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub since_ns: Option<i64>,
 }
@@ -209,7 +210,7 @@ enum ChangeRecord {
     Tenant(Tenant),
 }
 
-/// First line of a part. It has nothing about its writer, so that the same blocks give the same bytes.
+/// First line of a part. It does not name the writer, so that the same blocks always give the same bytes.
 #[derive(PartialEq, Eq, Serialize, Deserialize)]
 struct PartHeader {
     format: String,
@@ -236,7 +237,7 @@ struct Trailer {
     xxh3: String,
 }
 
-/// Encodes an object. Its version is the lowest that has all lines.
+/// Encodes an object, with the lowest format version that can represent all its lines.
 ///
 /// # Errors
 /// [`base::ErrorKind::Bug`] when a value has no JSON.
@@ -345,7 +346,7 @@ fn parse_line<'l, T: Deserialize<'l>>(line: &'l [u8]) -> Result<T> {
     })
 }
 
-/// Decodes an object that has its blocks itself.
+/// Decodes an object that lists its blocks inline, not in parts.
 ///
 /// # Errors
 /// [`base::ErrorKind::Corrupt`] for damaged bytes, [`base::ErrorKind::Invalid`] for an object of a newer

@@ -1,7 +1,11 @@
 //! Commits of several flushes as one entry.
 //!
-//! Each entry costs requests to the bucket, and a copy of the state with all tenants. When many tenants are flushed at
-//! the same time, their changes therefore wait for each other and become one entry.
+//! Each entry costs requests to the bucket, and a copy of the state with all tenants. When many tenants are
+//! flushed at the same time, their changes therefore wait for each other and become one entry.
+//!
+//! Each flush queues its change and then takes the lock of the log. The first to get the lock waits briefly
+//! for the other announced flushes, commits all queued changes, and sends each flush its outcome. The others
+//! find their outcome when they get the lock.
 
 use super::entry::Change;
 use super::{Catalogue, LogStatus, RACES_MAX, too_many_races};

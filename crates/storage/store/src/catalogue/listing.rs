@@ -15,7 +15,7 @@ pub(super) type ObjectId = (u64, ObjectKind);
 pub(super) struct Listing {
     /// Objects before the last gap: the remains of a log that was partly deleted, or a fork.
     pub strays: Vec<ObjectId>,
-    /// Objects behind the last gap.
+    /// Objects after the last gap in the numbers. For the numbers 1, 2, 5, 6, these are 5 and 6.
     pub run: Vec<ObjectId>,
 }
 
@@ -25,14 +25,14 @@ impl Listing {
         self.run.last().map_or(0, |(sequence, _)| *sequence)
     }
 
-    /// Numbers of the objects of `kind` behind the last gap.
+    /// Numbers of the objects of `kind` after the last gap.
     pub fn numbers(&self, kind: ObjectKind) -> impl DoubleEndedIterator<Item = u64> {
         self.run.iter().filter(move |id| id.1 == kind).map(|id| id.0)
     }
 }
 
 impl Catalogue {
-    /// Lists the log. A gap counts only if it shows twice, because a listing is not atomic.
+    /// Lists the log. A listing is not atomic, so a gap is accepted only if two consecutive listings show it.
     pub(super) fn list_log(&self) -> BoxFuture<'_, Result<Listing>> {
         Box::pin(async move {
             let mut gap = None;

@@ -1,4 +1,8 @@
-//! Reading of single objects of the catalogue, and of the whole log.
+//! Reads single objects of the catalogue, and the whole log.
+//!
+//! `load_log` lists the log, reads the newest snapshot that is not damaged, and applies the later entries in
+//! order. A damaged or missing entry does not fail the load but sets `LoadedLog::is_damaged`, until an entry
+//! with `reset` starts afresh.
 
 use super::entry::{Change, ObjectKind, PartList, decode_with_parts};
 use super::listing::{Listing, ObjectId, READS_MAX, changes_too_fast};
@@ -18,7 +22,8 @@ const LINE_BYTES: usize = 300;
 /// Largest object that is read again to recognise it. A larger one is recognised by its size.
 const COMPARED_BYTES_MAX: usize = 64 << 10;
 
-/// Identity of the last object that a state was made of. The log continues that state only while the bucket has this object.
+/// Identifies the last object that was applied to a state. The log in the bucket is a continuation of that
+/// state only while the bucket still has this object.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Anchor {
     id: ObjectId,
@@ -31,7 +36,7 @@ pub(super) struct Anchor {
 pub(super) struct LogObject {
     pub id: ObjectId,
     pub bytes: Bytes,
-    /// Lacks the blocks that are in parts. It has `reset` then.
+    /// The change, without the blocks that are stored in parts. An object with parts always has `reset`.
     pub change: Change,
     pub list: PartList,
 }
@@ -60,7 +65,8 @@ impl LogObject {
 /// Result of reading the whole log.
 #[derive(Default)]
 pub(super) struct LoadedLog {
-    /// Has the number of the last object, even if that cannot be read.
+    /// The resulting state. Its sequence number is that of the last object, even if that object cannot be
+    /// read.
     pub state: State,
     pub anchor: Option<Anchor>,
     /// Parts of `base`.
@@ -68,7 +74,7 @@ pub(super) struct LoadedLog {
     /// Snapshot or entry with `reset` at which the state begins; `None` for the first entry.
     pub base: Option<ObjectId>,
     pub listing: Listing,
-    /// Number of entries behind the newest snapshot.
+    /// Number of entries after the newest snapshot.
     pub entries: usize,
     /// Blocks whose objects were deleted according to these entries, oldest first.
     pub deleted: Vec<String>,
@@ -152,7 +158,8 @@ impl Catalogue {
         self.read_whole_object((sequence, ObjectKind::Entry), &mut PartSet::new()).await
     }
 
-    /// Whether the bucket still has the object `anchor`. Without one, whether the log begins with the first entry, if it has any.
+    /// Whether the bucket still has the object that `anchor` identifies. Without an anchor, checks that the
+    /// log is empty or begins with entry 1.
     pub(super) fn is_anchored(&self, anchor: Option<Anchor>) -> BoxFuture<'_, Result<bool>> {
         Box::pin(async move {
             let Some(Anchor { id, bytes, hash }) = anchor else {
@@ -169,7 +176,7 @@ impl Catalogue {
         })
     }
 
-    /// Reads the newest snapshot and the entries behind it.
+    /// Reads the newest snapshot and the entries after it.
     pub(super) fn load_log(&self) -> BoxFuture<'_, Result<LoadedLog>> {
         Box::pin(async move {
             for _ in 0..READS_MAX {
@@ -199,7 +206,7 @@ impl Catalogue {
                     };
                     break;
                 }
-                // An older snapshot and the entries behind it give the same state, if they still exist.
+                // An older snapshot and the entries after it give the same state, if they still exist.
                 Err(e) if e.kind() == ErrorKind::Corrupt => {
                     tracing::error!(sequence, error = %e, "a snapshot of the catalogue is damaged");
                 }

@@ -1,7 +1,8 @@
-//! The catalogue in the local copy of the bucket: an outline of the last state, and the entries behind it under their own names.
+//! Keeps the catalogue in the local copy of the bucket: an outline of a recent state, and the later entries
+//! under their usual names.
 //!
-//! A server starts from it while the bucket is unavailable, and remembers by it what the bucket has lost.
-//! Errors of the copy are only logged.
+//! A server starts from this copy while the bucket is unavailable, and uses it to notice what the bucket has
+//! lost. Errors in the copy are only logged.
 
 use super::load::LogObject;
 use super::outline::{OUTLINE_BLOCKS, OUTLINE_ENTRIES};
@@ -19,24 +20,26 @@ const BLOCKS_MAX: usize = 2 * OUTLINE_BLOCKS;
 /// Status of the local copy.
 #[derive(Debug, Default)]
 pub(super) struct LocalStatus {
-    /// Whether the state was read from a copy that had an outline and all entries behind it.
+    /// Whether the state was read from a copy that had an outline and all entries after it.
     was_whole: AtomicBool,
-    /// Whether the copy needs an outline, because the last one was given up.
+    /// Whether the copy needs a new outline, because the last write failed or was interrupted.
     lacks_outline: AtomicBool,
     /// Held while an outline is written.
     writing: tokio::sync::Mutex<()>,
 }
 
 impl Catalogue {
-    /// False from an opening without the bucket until its log was read, unless the local state is known to be the newest. Blocks
-    /// may be missing in the state meanwhile.
+    /// Whether the state can be trusted to list all blocks. After a start without the bucket, this is false
+    /// until the bucket's log has been read, unless the local copy was complete and no other server uses the
+    /// bucket.
     pub fn is_confirmed(&self) -> bool {
         self.is_read()
             || self.local.was_whole.load(Ordering::Acquire)
                 && self.bucket.other_servers() == OtherServers::None
     }
 
-    /// False from [`Catalogue::open_local`] until the log in the bucket was read. Nothing may be dropped or deleted meanwhile.
+    /// Whether the log in the bucket has been read. This is false after [`Catalogue::open_local`], and
+    /// nothing may be dropped or deleted until it becomes true.
     pub fn is_read(&self) -> bool {
         !self.is_unread.load(Ordering::Acquire)
     }
@@ -106,7 +109,8 @@ impl Catalogue {
                 let name = self.outline_name(state.sequence);
                 replace(&copy, &name, self.encode_outline(&state, BLOCKS_MAX).await?).await?;
                 for object in copy.list(&key_prefix(self.signal)).await? {
-                    // Another task may have applied entries meanwhile.
+                    // Keep the entries that follow the outline: another task may have applied some in the
+                    // meantime.
                     let behind = state.sequence + 1..=self.state().sequence + 1;
                     let is_behind =
                         parse_name(self.signal, &object.name).is_some_and(|id| behind.contains(&id.0));
@@ -121,7 +125,8 @@ impl Catalogue {
         })
     }
 
-    /// Deletes the outlines after a failure, so that the next start does not take an older state for the newest.
+    /// If `kept` is an error, deletes the outlines, so that the next start does not mistake an older state
+    /// for the newest.
     async fn give_up_unless(&self, copy: &Bucket, kept: Result<()>) {
         let Err(error) = kept else { return };
         tracing::warn!(%error, "cannot write the local copy of the catalogue; a start without the bucket would find no blocks");
@@ -132,7 +137,7 @@ impl Catalogue {
     }
 }
 
-/// Writes an object, over one that is damaged or belongs to a lost log.
+/// Writes an object, replacing any existing one, which may be damaged or belong to a lost log.
 async fn replace(copy: &Bucket, name: &str, bytes: Bytes) -> Result<()> {
     if !copy.create(name, bytes.clone()).await? {
         copy.delete(name).await?;

@@ -6,7 +6,8 @@
 //!                                                        └─▶ snapshot and entries ─▶ compaction, retention
 //! ```
 //!
-//! An outline repeats what the log says. Whatever is wrong with it, the whole log is read instead.
+//! An outline only repeats information from the log, so if anything is wrong with it, the whole log is read
+//! instead.
 
 use super::entry::{Header, ObjectKind, decode, encode};
 use super::load::{LoadedLog, WholeObject, unless_missing};
@@ -21,9 +22,10 @@ use std::sync::atomic::Ordering;
 
 /// An outline follows each entry whose number is a multiple of this.
 pub const OUTLINE_ENTRIES: u64 = 64;
-/// Blocks of an outline. A catalogue gets none unless it has twice as many.
+/// Number of blocks in an outline. No outline is written for a catalogue with fewer than twice as many
+/// blocks.
 pub(super) const OUTLINE_BLOCKS: usize = 2048;
-/// Maximum number of entries behind an outline that is used.
+/// An outline is not used if more than this many entries follow it.
 const ENTRIES_MAX: usize = 1024;
 
 impl Catalogue {
@@ -82,7 +84,9 @@ impl Catalogue {
         Ok(Some(state))
     }
 
-    /// The state after the newest outline and all entries behind it; `None` if there is no outline, or the log has left it behind.
+    /// Reads the newest outline and applies all entries after it. Returns `None` if there is no outline, if
+    /// the log no longer has the outline's own entry, or if more than `ENTRIES_MAX` entries or an entry with
+    /// `reset` follow it.
     async fn read_outline(&self) -> Result<Option<LoadedLog>> {
         let Some(state) = self.newest_outline(&self.bucket).await? else { return Ok(None) };
         let sequence = state.sequence;
@@ -122,7 +126,7 @@ impl Catalogue {
         run_snapshot_job(state.line_count(), job).await
     }
 
-    /// Writes an outline of `state` if one is due, and deletes all but the one before it.
+    /// Writes an outline of `state` if one is due, and then deletes all outlines except the newest two.
     pub(super) async fn write_outline(&self, state: &Arc<State>) -> Result<()> {
         let is_small = state.is_complete() && state.block_count() < 2 * OUTLINE_BLOCKS;
         if !state.sequence.is_multiple_of(OUTLINE_ENTRIES) || is_small {
@@ -136,8 +140,8 @@ impl Catalogue {
         Ok(())
     }
 
-    /// The state with all blocks, as the bucket has confirmed it. After this has succeeded, each later state
-    /// has them. Commits continue while they are read.
+    /// Returns the state with all blocks, as read from the bucket. Once this has succeeded, every later state
+    /// has all blocks too. Commits continue while the blocks are read.
     ///
     /// # Errors
     /// Errors of [`Catalogue::refresh`].

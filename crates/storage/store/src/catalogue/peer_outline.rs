@@ -9,10 +9,10 @@ use model::Signal;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 
-/// Knowledge of other nodes about the catalogue.
+/// Holds what this node has learnt about the catalogue from other nodes.
 #[derive(Debug, Default)]
 pub struct PeerCatalogue {
-    /// State of another node, while it is newer than the own one.
+    /// The state of another node, for as long as it is newer than this node's state.
     pub state: parking_lot::Mutex<Option<Arc<State>>>,
     /// Held while a state is fetched, so that concurrent reads share it.
     pub fetching: tokio::sync::Mutex<()>,

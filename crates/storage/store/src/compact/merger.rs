@@ -1,5 +1,10 @@
-//! Merge of several blocks. The work is divided into steps, so that the compute threads can serve queries in
+//! Merges several blocks. The work is divided into steps, so that the compute threads can serve queries in
 //! between.
+//!
+//! The caller repeats `Merger::step` and does all I/O: it answers `MergeStep::Fetch` with `add_fetched`, and
+//! stores each `MergeStep::Block`. A step decodes the next run of each input (`prepare_inputs`), merges the
+//! rows of the next stream (`StreamMerge`), applies the deletion, and passes the rows to the block builder in
+//! pieces (`push`). If the output has time slices, all streams are merged once per slice.
 
 use super::block_cursor::BlockCursor;
 use super::stream_merge::{StreamMerge, StreamStep};
@@ -19,7 +24,8 @@ const STEP_BYTES: u64 = 2 << 20;
 /// A stream's rows are passed to the builder in pieces of about this many bytes.
 const PIECE_BYTES: u64 = 2 * page::PAGE_BYTES;
 
-/// Number of time slices into which rows that are sorted by stream are divided at most. Their pages are read again for each.
+/// An input that is sorted by stream is divided into at most this many time slices, because its pages are
+/// read again for each slice.
 const SLICES_OF_STREAMS_MAX: u64 = 3;
 
 /// Properties of the compacted blocks.
@@ -34,7 +40,8 @@ pub struct MergeTarget {
     pub limit_bytes: u64,
     /// Whether a block grows beyond `limit_bytes`, until it has nearly as many keys as a key index takes.
     pub is_limited_by_keys: bool,
-    /// Encoding of the blocks. They have time slices anyway if an input has.
+    /// Encoding of the new blocks. If any input has time slices, the new blocks have them too, whatever the
+    /// layout given here.
     pub options: BlockOptions,
     /// Rows that are left out.
     pub deletion: Option<Arc<dyn Deletion>>,
@@ -180,6 +187,7 @@ impl Merger {
                 StreamStep::NeedsInput => continue,
                 StreamStep::Rows(mut rows, duplicates) => {
                     self.duplicates += duplicates;
+                    // Dropped duplicates count as work, too.
                     done_bytes += rows.held_bytes() * (1 + duplicates / rows.len().max(1) as u64);
                     if !self.deletes_in_pieces() {
                         rows = self.remaining(rows);
@@ -258,8 +266,8 @@ impl Merger {
         Ok(None)
     }
 
-    /// Whether the deletion gets whole pieces instead of single runs. Downsampling cannot connect samples that it gets apart, and
-    /// runs end wherever a page is full.
+    /// Whether the deletion is applied to whole pieces instead of single runs. Downsampling cannot combine
+    /// samples that it receives in separate calls, and runs end at arbitrary places, wherever a page is full.
     fn deletes_in_pieces(&self) -> bool {
         self.target.signal.has_floats() && self.target.deletion.is_some()
     }
@@ -325,7 +333,8 @@ impl Merger {
     }
 }
 
-/// Number of rows whose bodies a deletion has replaced. One that removes rows replaces none.
+/// Number of rows whose bodies a deletion has replaced. A deletion either removes rows or replaces bodies, so
+/// this is 0 if the row count has changed.
 fn rewritten_count(before: &RowColumns, after: &RowColumns) -> u64 {
     if before.len() != after.len() {
         return 0;

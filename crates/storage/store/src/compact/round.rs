@@ -32,7 +32,7 @@ pub enum DayScope {
 }
 
 impl CompactionMode {
-    /// Whoever forces some work expects it to be complete afterwards.
+    /// Forced work covers all days, because the caller expects it to be complete afterwards.
     pub(crate) fn scope(self) -> DayScope {
         match self {
             Self::Background => DayScope::Own,
@@ -41,7 +41,8 @@ impl CompactionMode {
     }
 }
 
-/// The jobs of one kind of work. Each is named by a block, and is left out if that block has got another owner meanwhile.
+/// The jobs of one kind of maintenance, as an iterator over their blocks. A job is skipped if another process
+/// has become the owner of its day, and postponed if an earlier job of that day has failed.
 pub struct Round<'e> {
     engine: &'e Engine,
     scope: DayScope,
@@ -78,7 +79,7 @@ impl Iterator for Round<'_> {
 }
 
 impl Round<'_> {
-    /// Takes the result of the job of `meta`, and returns its value.
+    /// Records the result of the job for the block `meta`, and returns its value if the job has succeeded.
     pub async fn note<T>(&mut self, meta: &Arc<BlockMeta>, result: Result<T>) -> Option<T> {
         let error = match result {
             Ok(value) => return Some(value),
@@ -89,7 +90,8 @@ impl Round<'_> {
             return None;
         }
         self.is_stopped = error.kind() == ErrorKind::Cancelled || self.engine.bucket.is_outage(&error);
-        // Without space, a later job of the day may need no rewrite, and make room for this one.
+        // A full disk does not hold up the day, because a later job may need no rewrite and free space for
+        // this one.
         if error.reason() != Some(ErrorReason::DiskFull) {
             self.failed_days.insert((meta.tenant.clone(), meta.day()));
         }

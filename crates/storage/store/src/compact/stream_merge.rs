@@ -48,8 +48,8 @@ impl StreamMerge {
         if refill(sources, key, inputs) {
             return StreamStep::NeedsInput;
         }
-        // The next run of an input may start at the time of the last row before it. Only rows before this
-        // time are complete.
+        // An input's next run may start at the same time as its last buffered row, and may hold duplicates.
+        // So only rows before the earliest such time can be merged now. A single source needs no limit.
         let limit_ns = match sources.as_slice() {
             [_single] => None,
             several => {
@@ -92,8 +92,8 @@ fn refill(sources: &mut [StreamSource], key: &SortKey, inputs: &mut [BlockCursor
     has_new_rows
 }
 
-/// Appends the next run to each source whose last row has the time `limit_ns`, until rows after this time
-/// arrive.
+/// Appends one more run to each source whose last row has the time `limit_ns`. Later steps repeat this until
+/// rows after that time arrive.
 fn extend(sources: &mut [StreamSource], key: &SortKey, inputs: &mut [BlockCursor], limit_ns: i64) {
     for StreamSource { input, rows } in sources {
         if rows.ts_ns.last() == Some(&limit_ns)

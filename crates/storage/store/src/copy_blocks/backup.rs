@@ -10,7 +10,8 @@ use model::{BoxFuture, Signal, Tenant};
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 
-/// The blocks that a catalogue has listed at one moment, in its order. No block is beside one that has replaced it.
+/// The blocks that a catalogue listed at one moment, in its order. The list never has both a block and its
+/// replacement.
 #[derive(Debug, Default)]
 pub struct LiveBlocks {
     /// Blocks whose objects the target has.
@@ -77,7 +78,8 @@ impl BlockBackup {
                 let mut live: Vec<Arc<BlockMeta>> = state.all_blocks().cloned().collect();
                 live.retain(|meta| self.tenant.as_ref().is_none_or(|tenant| meta.tenant == *tenant));
                 self.copy_missing(&live, on_progress).await?;
-                // A block that is gone was replaced by others, unless a later list still has it.
+                // A block that is gone has probably been replaced, so list the blocks again. It counts as
+                // lost only if the new list still has it.
                 if self.gone.len() == gone_before {
                     return Ok(self.result(&live));
                 }
@@ -159,7 +161,7 @@ pub fn write_block_list<'a>(
 ) -> BoxFuture<'a, Result<()>> {
     Box::pin(async move {
         let catalogue = catalogue(bucket, signal);
-        // `open` would take the objects beside an empty log for a lost catalogue.
+        // `open` would mistake block objects with an empty log for a lost catalogue.
         catalogue.refresh().await?;
         let wanted: Vec<&BlockMeta> = blocks.iter().filter(|meta| meta.signal == signal).collect();
         let names: HashSet<&str> = wanted.iter().map(|meta| meta.name.as_str()).collect();
@@ -177,7 +179,9 @@ pub fn write_block_list<'a>(
     })
 }
 
-/// The entries that lead from `state` to the blocks `wanted`, which have `names`.
+/// Returns the three entries that turn `state` into a catalogue of the `wanted` blocks, whose names are in
+/// `names`. The first clears their tombstones, the second swaps outdated blocks for their rewrites in one
+/// step, and the third appends the newer blocks.
 fn changes(
     state: &crate::catalogue::State,
     wanted: &[&BlockMeta],

@@ -11,7 +11,7 @@ use page::ScanRequest;
 use std::ops::Range;
 use std::sync::Arc;
 
-/// An open block with its object. What is damaged counts as absent, as it does for queries.
+/// An open block with the bytes of its object. Damaged parts are skipped, as they are by queries.
 pub struct BlockContent {
     pub block: Arc<Block>,
     bytes: Bytes,

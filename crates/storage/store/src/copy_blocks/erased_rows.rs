@@ -1,4 +1,8 @@
-//! Rows in which delete requests erase values instead of removing them. A backup may have another version of such a row than the storage.
+//! Finds rows of which a backup and the storage have different versions, because a delete request has erased
+//! values in the row instead of removing it.
+//!
+//! `StoredVersions` keeps two hashes for each stored row: one of the whole row, and one of the part that no
+//! request changes. A row of the backup is another version if only its second hash is known.
 
 use super::content::BlockContent;
 use super::overlap::{Conflict, Overlap, StoredForm};
@@ -13,7 +17,7 @@ use xxhash_rust::xxh3::xxh3_64_with_seed;
 /// At most this many rows are compared for one tenant and day.
 const ROWS_MAX: usize = 4 << 20;
 
-/// The way to recognise the versions of one row.
+/// Describes how to recognise the versions of one row.
 #[derive(Clone, Copy)]
 pub struct ErasableRows<'a> {
     /// The tenants that have had delete requests. The blocks of the others are not read.

@@ -1,7 +1,8 @@
 //! Rows that a restore leaves out, because the storage counts them already in another form (`docs/internals/design/backup.md`).
 //!
-//! Equal rows count once, so only rewrites that make other rows matter: label aggregation, the sampling of traces and the erasure
-//! of values. Compaction, downsampling, retention and the removal of rows keep some of the rows as they are.
+//! Identical rows are deduplicated, so only rewrites that produce different rows can cause double counting:
+//! label aggregation, the sampling of traces and the erasure of values. Compaction, downsampling, retention
+//! and the removal of rows keep some of the rows as they are.
 
 use super::content::BlockContent;
 use base::Result;
@@ -9,7 +10,7 @@ use model::{Deletion, LabelsRef, Matcher, RowColumns, Tenant, TimeRange};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// The form in which the storage has rows that a backup has in another.
+/// The form in which the storage holds data that a backup holds in a different form.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum StoredForm {
     /// The storage has the sums of series.

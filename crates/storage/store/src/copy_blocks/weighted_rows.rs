@@ -1,6 +1,13 @@
 //! Handles data that is both in a backup and in the storage, when one of the two has sampled the traces. A
 //! *weighted* span stands for the spans of its window that the sampler has removed. The *twin* of a span is
-//! the same span in the storage, perhaps with another weight.
+//! the same span in the storage, perhaps with another weight. Restoring a span that a weighted span already
+//! stands for would count it twice.
+//!
+//! - `StoredWeights::read` collects the storage's sampling probabilities by window and service.
+//! - `compare` divides a block of the backup into *parts*, one per stream and window, and looks for twins.
+//!   The storage represents a part if it has sampled that window and service, and the part has a twin or so
+//!   few traces that the sample may have missed them all.
+//! - `conflicts` reports the spans of represented parts, and the spans whose twins have another weight.
 
 use super::content::BlockContent;
 use super::overlap::{Conflict, Overlap, StoredForm};
@@ -12,11 +19,12 @@ use std::collections::{BTreeSet, HashMap, HashSet};
 use std::sync::Arc;
 use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 
-/// If so many traces of a stream should be in the sample and none is, the sample does not stand for them. The probability of an error
-/// is e⁻²⁰.
+/// If at least this many traces of a part are expected in the sample and none is there, the sample is taken
+/// not to represent that part. This conclusion is wrong with a probability of at most e⁻²⁰.
 const EXPECTED_TWINS_MIN: f64 = 20.0;
 
-/// The signs that the sampler of stored traces leaves. The store does not know how a row holds them.
+/// Describes how to recognise the output of the sampler of stored traces. The caller supplies it, because the
+/// store does not know how rows encode this.
 #[derive(Clone, Copy, Debug)]
 pub struct SamplingMarks {
     /// Length of the windows that are sampled as a whole.
@@ -43,7 +51,8 @@ struct RowFacts {
     trace: u64,
     id: u64,
     window: i64,
-    /// The bits of the probability of a weighted span. They have the order of the numbers.
+    /// The sampling probability of a weighted span, as `f64` bits. These sort in the same order as the
+    /// probabilities.
     weighted: Option<u64>,
 }
 
@@ -79,7 +88,8 @@ pub struct StoredWeights {
     deletions: Vec<Arc<dyn Deletion>>,
     /// The probabilities of the weighted spans, by window and service.
     probabilities: HashMap<(i64, u64), BTreeSet<u64>>,
-    /// Windows with the positions of the `deletions` that match a weighted span there, and so have not removed it yet.
+    /// Pairs of a window and an index into `deletions`, for each deletion that still matches a weighted span
+    /// in that window, and so has not been applied there yet.
     unapplied: HashSet<(i64, usize)>,
 }
 
@@ -142,8 +152,8 @@ impl StoredWeights {
         }
     }
 
-    /// Compares a block of the backup with the storage; `None` if no row has a conflict. No sample stands for a block that the storage
-    /// still lists (`is_listed`).
+    /// Compares a block of the backup with the storage. Returns `None` if neither has weighted spans. If the
+    /// storage still lists the block (`is_listed`), none of its parts counts as represented by a sample.
     pub async fn compare(
         self: Arc<Self>,
         content: &BlockContent,
@@ -181,7 +191,7 @@ impl StoredWeights {
 /// The spans in a block of the backup.
 #[derive(Default)]
 struct BlockRows {
-    /// Part, hash of the body, and whether the span is weighted, by identity.
+    /// For each `RowFacts::id`: the span's part, the hash of its body, and whether it is weighted.
     spans: HashMap<u64, (PartKey, u64, bool)>,
     parts: HashMap<PartKey, Part>,
     /// Windows in which the block has been sampled.

@@ -8,7 +8,8 @@ use base::disk::DiskSpace;
 use base::metrics::Metric;
 use std::sync::Arc;
 
-/// A disk with only the write-ahead logs counts as full below this fraction of the margin, where large records no longer fit.
+/// A disk that holds only the write-ahead logs counts as full when its free space is below the margin divided
+/// by this number, because large records no longer fit then.
 const FULL_WAL_SHARE: u64 = 16;
 
 static FREE_BYTES: Metric = Metric::gauge(
@@ -48,13 +49,14 @@ pub struct Disk {
     pub space: DiskSpace,
     /// The free bytes, plus the size of the write-ahead logs if they share the disk with blocks, since a flush frees that space.
     pub usable_bytes: u64,
-    /// Size of the blocks on it, or else of the write-ahead logs. Blocks count as 0 until the whole catalogue is read.
+    /// Size of the blocks on the disk, or of the write-ahead logs if it has no blocks. Blocks count as 0
+    /// until the whole catalogue is read.
     pub stored_bytes: u64,
     /// Free space that retention maintains on it; 0 for none.
     pub kept_free_bytes: u64,
     /// Whether pushes are rejected.
     pub is_full: bool,
-    /// Estimated time until they are; `None` if that is unknown, or more than a year.
+    /// Estimated time until pushes are rejected; `None` if that is unknown, or more than a year.
     pub full_in_ns: Option<i64>,
 }
 

@@ -1,7 +1,8 @@
 //! Brings the samples of a series together before they are downsampled.
 //!
-//! A repeated push leaves the same times of a series in two blocks. Each would keep other samples, and the line through all of them
-//! would keep neither block's average.
+//! A repeated push can leave samples of a series for the same times in two blocks. Downsampled separately,
+//! each block would keep different samples, and a line through the samples of both would preserve neither
+//! block's average.
 
 use crate::block::{Block, BlockMeta};
 use crate::block_cache::RoundTrips;
@@ -24,7 +25,7 @@ impl Engine {
         is_due: impl Fn(&BlockMeta) -> bool,
         mode: CompactionMode,
     ) -> Result<Option<Vec<BlockMeta>>, MergeError> {
-        // A delete request needs the rows from before it apart from later ones.
+        // A delete request needs the rows received before it to stay in different blocks from later rows.
         if !self.separation_times(&meta.tenant).is_ok_and(|times| times.is_empty()) {
             return Ok(None);
         }
@@ -46,7 +47,8 @@ impl Engine {
                     .iter()
                     .map(|output| BlockMeta { downsampled: meta.downsampled, ..output.clone() });
                 let marked = marked.collect();
-                // If the owner of the other day was faster, the overlap may now be with its output. The next round looks again.
+                // If the compactor that owns the other block's day has replaced it first, the overlap may now
+                // be with its output. The next round checks again.
                 return Ok(Some(if self.replace(&inputs, outputs).await? { marked } else { Vec::new() }));
             }
         }

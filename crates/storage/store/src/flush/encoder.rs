@@ -101,7 +101,8 @@ impl HeadEncoder {
         self.duplicates
     }
 
-    /// Bytes of text and metadata that were encoded so far. Without duplicates, they end at [`Head::raw_bytes`].
+    /// Bytes of text and metadata that have been encoded so far. If there are no duplicates, the final value
+    /// is [`Head::raw_bytes`].
     pub fn encoded_bytes(&self) -> u64 {
         self.returned_bytes + self.builder.as_ref().map_or(0, BlockBuilder::raw_bytes)
     }

@@ -1,10 +1,10 @@
-//! List that grows in chunks. Its items never move. A `Vec` that doubles leaves holes of its old sizes in the
-//! heap and can be half empty.
+//! A list that grows in fixed-size chunks, so that only the first chunk is ever reallocated. A `Vec` that
+//! doubles leaves holes of its old sizes in the heap and can be half empty.
 
 /// Items per chunk, a power of two.
 const CHUNK_ITEMS: usize = 64;
 
-/// List of chunks with equal capacity.
+/// A list of chunks. Every chunk except the last has exactly `CHUNK_ITEMS` items.
 #[derive(Debug)]
 pub struct ChunkedVec<T>(Vec<Vec<T>>);
 

@@ -36,7 +36,8 @@ struct ValueList {
     /// Number of streams that were read.
     streams: usize,
     hasher: RandomState,
-    /// One stream for each value, by the hash of the value.
+    /// The index of one example stream for each distinct value, keyed by the hash of the value. The value
+    /// itself is not copied.
     examples: HashTable<u32>,
 }
 

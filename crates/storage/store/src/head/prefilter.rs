@@ -12,8 +12,8 @@ const SAMPLE_STREAMS: usize = 32;
 const RARE_FRACTION: usize = 4;
 
 impl Head {
-    /// Whether few streams of `views` contain the `required` bytes, judged by the last run of some streams. A
-    /// query for a few rows that match often is faster without the prefilter.
+    /// Whether few streams of `views` contain the `required` bytes, judged by the last run of a sample of
+    /// streams. If matches are common, a query that wants only a few rows is faster without the prefilter.
     pub fn is_rare(&self, views: &[StreamView], required: &RequiredBytes<'_>) -> bool {
         let sample = || views.iter().step_by(views.len().div_ceil(SAMPLE_STREAMS).max(1));
         let with = sample().filter(|view| self.last_run_may_match(view, required)).count();

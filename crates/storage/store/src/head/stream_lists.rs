@@ -1,4 +1,4 @@
-//! Lists of the streams in a head, with which queries find some of them without reading all.
+//! Indexes of the streams in a head, with which queries find streams and labels without reading every stream.
 //!
 //! The lists are made when a query needs them. Streams are only added to a head, so each later query adds the
 //! new streams.
@@ -10,7 +10,7 @@ use crate::label_set::{LabelPart, TextSet};
 use model::{Matcher, Stream};
 use std::sync::Arc;
 
-/// Memory of a stream in the list of all. The list may be half empty.
+/// Memory per stream in `StreamLists::streams`, doubled because the `Vec` may be half empty.
 const STREAM_BYTES: u64 = 2 * size_of::<(StreamId, Arc<Stream>)>() as u64;
 
 /// Lists of one head.
@@ -47,12 +47,12 @@ impl StreamLists {
         ids
     }
 
-    /// Whether the metric that `matchers` name has at most `most` of the streams in the lists.
+    /// Whether the metric that `matchers` name has at most `most` streams in the lists.
     pub fn has_few(&self, matchers: &[Matcher], most: usize) -> bool {
         self.by_metric.stream_count(matchers) <= most
     }
 
-    /// Whether the list of these label names or values exists and has at most `most`.
+    /// Whether the list of these label names or values exists and has at most `most` entries.
     pub fn has_few_texts(&self, part: &LabelPart, most: usize) -> bool {
         self.labels.len(part).is_some_and(|count| count <= most)
     }

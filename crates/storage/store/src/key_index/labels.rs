@@ -1,4 +1,8 @@
 //! Label summaries of key indexes: writes them, and finds names and values in them without opening blocks.
+//!
+//! A summary records which label names and values occur in the blocks of an index. Blocks that it marks as
+//! *unknown* must be opened instead. `find_label_texts` serves queries, `merge_label_summaries` builds a
+//! summary, and `renew_label_summary` rebuilds an outdated one.
 
 use super::{BLOCKS_MIN, KeyIndex, TIMEOUT};
 use crate::block::{Block, BlockMeta};
@@ -51,6 +55,8 @@ pub async fn find_label_texts(
             LabelPart::Names => None,
             LabelPart::Values(name) => Some(name.as_str()),
         };
+        // `left` holds the blocks that no summary has answered for yet. The `long` blocks reach too far
+        // beyond the range for all their labels to count, so they are always opened.
         let (mut left, long): (Vec<&ListedBlock>, Vec<_>) =
             blocks.overlapping(range).partition(|block| block.lies_in(near(range)));
         for (index, bytes) in summaries.iter().flatten() {
@@ -81,7 +87,8 @@ impl Engine {
         })
     }
 
-    /// Writes the summary of `index` again if it is missing or damaged, or has labels of removed blocks: their rows may be deleted.
+    /// Rewrites the summary of `index` if it is missing or damaged, or if it still has the labels of removed
+    /// blocks, whose rows may have been deleted.
     pub(super) async fn renew_label_summary(
         &self,
         tenant: &Tenant,
@@ -145,7 +152,8 @@ impl Engine {
         mode: CompactionMode,
     ) -> BoxFuture<'a, Result<Vec<u8>>> {
         Box::pin(async move {
-            // The mark of a block is cleared when its labels are added.
+            // `lacking` has one flag per block. It starts as true for the blocks that the catalogue still
+            // lists, and is cleared when an input summary supplies the block's labels.
             let mut lacking = self.listed_blocks(tenant, index, mode).await?;
             let mut writer = SummaryWriter::default();
             numbers_with(&lacking, false).for_each(|number| writer.add_unknown(number));

@@ -1,4 +1,5 @@
-//! Reads the rows of some series from one block after the other, so that the number of blocks does not affect the memory.
+//! Reads the rows of some series from one block at a time, so that memory use does not depend on the number
+//! of blocks.
 
 use super::Job;
 use super::plan::PlannedSeries;
@@ -93,6 +94,8 @@ pub async fn fold_runs<S: Send + 'static>(
     Ok(state)
 }
 
+/// Merges the rows of `run` that lie in `range` into `known`. Once they exceed `SERIES_BYTES_MAX`, `known`
+/// becomes `None` and stays so.
 fn add(known: &mut Option<RowColumns>, run: &RowColumns, range: TimeRange) {
     let Some(rows) = known else { return };
     // A slice would keep the whole page in memory.

@@ -1,4 +1,4 @@
-//! Index of copies: which segments have rows that are in no block.
+//! Index of the log of copies: tracks which segments still hold rows that are not in any block.
 
 use crate::catalogue::State;
 use base::Result;
@@ -14,7 +14,7 @@ pub struct Index {
     /// The position of the last copied record of each log and tenant, for each segment of the log of copies.
     segments: BTreeMap<u64, HashMap<(LogName, Tenant), Position>>,
     names: BTreeMap<LogName, Arc<str>>,
-    /// Number of the catalogue entry by which copies were forgotten last; 0 if others came since then.
+    /// Catalogue sequence number at the last call of `forget_stored`, or 0 if copies have been added since.
     entry: u64,
     /// Number of taken records that were considered for each log.
     taken: BTreeMap<LogName, usize>,
@@ -79,7 +79,7 @@ impl Index {
         counts.into_iter().filter(is_new).map(|(log, _)| log).collect()
     }
 
-    /// Replaces what is known of `log` in the segments up to `last`.
+    /// Replaces the entries for `log` in the segments up to `last` with those in `needed`.
     pub fn replace(&mut self, log: LogName, needed: Self, last: u64) {
         for copies in self.segments.range_mut(..=last).map(|(_, copies)| copies) {
             copies.retain(|(other, _), _| *other != log);

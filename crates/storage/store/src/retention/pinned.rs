@@ -75,6 +75,8 @@ impl Engine {
         while let Some(meta) = round.next() {
             let pinned = pins.overlapping(&meta).await.filter(|pinned| !pinned.is_empty());
             let Some((expired, pinned)) = expired_rows(&meta).zip(pinned) else { continue };
+            // `Some(None)`: the block is unchanged. `Some(Some(bytes))`: it was replaced by this many bytes.
+            // `None`: the job has failed.
             match round.note(&meta, self.trim(&meta, expired, pinned, mode).await).await {
                 Some(None) => continue,
                 Some(Some(0)) => done.removed += 1,
@@ -120,6 +122,8 @@ impl Engine {
         mode: CompactionMode,
     ) -> BoxFuture<'a, Result<Option<u64>>> {
         Box::pin(async move {
+            // The block can be skipped if an earlier attempt under the same pins found nothing to remove,
+            // either among these rows or among all rows.
             let hashes =
                 [&expired, &RowRetention::all(meta)].map(|rows| rows.hash(meta) ^ pinned.fingerprint());
             if self.trimmed_blocks.lock().get(&meta.name).is_some_and(|(_, hash)| hashes.contains(hash)) {

@@ -4,8 +4,8 @@
 //! blocks that are due ─▶ open ─▶ which streams have expired? ─▶ copy the others into a new block ─▶ replace the old one
 //! ```
 //!
-//! A stream whose old rows have waited a day for its newer ones loses only those rows.
-//! A rewrite is a compaction of one block. An interrupted one changes nothing.
+//! If a stream has both expired and newer rows, the expired rows wait up to a day for the others, and are
+//! then removed on their own. A rewrite is a compaction of one block. An interrupted one changes nothing.
 
 use super::RetentionStats;
 use super::pinned::PinReader;
@@ -20,7 +20,8 @@ use base::Result;
 use model::{BoxFuture, Deletion, PinnedRows, ScanStats};
 use std::sync::Arc;
 
-/// The mark that a block gets when the rules for single rows with `due_hash` were applied to it; `None` if it has that mark.
+/// Returns the catalogue mark which records that the row-level rules with `due_hash` were applied to the
+/// block, or `None` if the block already has this mark. The mark is a `Downsampling` with an interval of 0.
 pub(super) fn missing_mark(meta: &BlockMeta, due_hash: u64, pinned: &PinnedRows) -> Option<Downsampling> {
     let applied =
         Downsampling { interval_ns: 0, rules: due_hash ^ pinned.fingerprint(), has_segments: false };
@@ -49,6 +50,8 @@ impl Engine {
                 if rules.first_expiry_ns(meta) > now_ns || rules.has_expired(meta, now_ns) {
                     return false;
                 }
+                // A schedule entry is kept, and its block skipped, if the rules are unchanged and its time
+                // has not come.
                 let later = before
                     .remove_entry(&meta.name)
                     .filter(|(_, due)| due.rules == rules && due.at_ns > now_ns);

@@ -22,8 +22,8 @@ impl SeriesLogReader {
         Self { signal, segment: 0, labels: HashMap::new() }
     }
 
-    /// Decodes a record of `segment`. The batch is empty if the samples were written again behind this record. Series whose
-    /// labels were damaged are left out and logged.
+    /// Decodes a record of `segment`. The batch is empty if the record was encoded for another segment and
+    /// its samples were written again later. Series whose labels were damaged are left out and logged.
     ///
     /// # Errors
     /// [`base::ErrorKind::Corrupt`].
@@ -59,6 +59,7 @@ impl SeriesLogReader {
                 }
                 Some(labels)
             } else if segment != self.segment {
+                // The reference is not valid in this segment, so the writer has written the samples again.
                 return Some(Ok(new_batch().build()));
             } else {
                 self.labels.get(&(tenant.clone(), number)).cloned()

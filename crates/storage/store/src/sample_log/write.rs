@@ -93,8 +93,9 @@ impl LoggedSeries {
         EncodedRecord { payload: out.into(), segment: self.segment, has_references, new }
     }
 
-    /// Position and number of a series in the current segment. If its labels are not there, a new number for them. Senders repeat
-    /// their series in the same order, so the position is mostly the `likely` one.
+    /// Returns the position and the number of a series in the current segment. If the segment does not have
+    /// its labels, returns `Err` with a new number for it. Senders repeat their series in the same order, so
+    /// the position `likely` is tried first.
     #[inline]
     fn find(&mut self, stream: &BatchStream<'_>, likely: u32) -> Result<(u32, u32), NumberedSeries> {
         let (fingerprint, label_check) = (stream.fingerprint(), stream.label_check());
@@ -146,7 +147,8 @@ impl LoggedSeries {
     }
 }
 
-/// Appends `ts_ns` as difference from the time before.
+/// Appends `ts_ns`. A whole number of milliseconds after `last_ns` becomes an even varint. Any other time
+/// becomes the odd marker `EXACT_TIME`, followed by the time itself.
 fn put_time(out: &mut Vec<u8>, ts_ns: i64, last_ns: i64) {
     let delta_ns = ts_ns.wrapping_sub(last_ns);
     if delta_ns % MS_NS == 0 {

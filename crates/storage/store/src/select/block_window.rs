@@ -1,5 +1,5 @@
-//! Decides how many blocks are opened at the same time. A few always are. Further ones only help while requests wait for an object
-//! store, and are bounded by the bytes that they fetch.
+//! Decides how many blocks are opened at the same time. A few may always be opened. More help only while
+//! requests wait for an object store, and are limited by the bytes that they fetch.
 
 use super::plan::ReadPlan;
 use super::read_ahead::{REQUEST_BYTES_MIN, WindowLease, WindowMemory, window_bytes};
@@ -16,7 +16,8 @@ const LISTING_MIN: usize = 16;
 
 /// Memory of an open block, as a multiple of its stored tail.
 const TAIL_FACTOR: u64 = 8;
-/// The filters of a block take up to about this fraction (1/8) of it. Only its tail has their size.
+/// The filters of a block are estimated as this fraction (1/8) of its size. The exact size is known only
+/// after its tail is read.
 const FILTER_SHARE: u64 = 8;
 /// Replaces [`FILTER_SHARE`] for a selection that reads at most the counts.
 const COUNT_SHARE: u64 = 64;
@@ -50,7 +51,8 @@ impl BlockWindow {
         self.far_keys = far_keys;
     }
 
-    /// Notes that all rows before the key `nearest` were read. The window of a limited selection doubles when half of it is passed.
+    /// Notes that all rows before the key `nearest` in read order were read. The window of a selection with a
+    /// limit doubles when half of its blocks have been passed.
     pub fn advance(&mut self, nearest: Option<i64>) {
         while self.far_keys.pop_if(|far| Some(*far) > nearest).is_some() {
             self.passed += 1;
@@ -61,7 +63,7 @@ impl BlockWindow {
         }
     }
 
-    /// Whether the window has the nearest of the `unopened` blocks.
+    /// Whether the next block may be opened, given that `unopened` blocks remain.
     pub fn has_next(&self, unopened: usize) -> bool {
         self.passed + self.far_keys.len() - unopened < self.size
     }

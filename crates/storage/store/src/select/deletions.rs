@@ -9,7 +9,7 @@ use std::sync::Arc;
 /// All deletions of a selection.
 pub struct ScanDeletions {
     all: Deletions,
-    /// The deletions with an identity.
+    /// The deletions that have an id, by which the positions of their rows are cached.
     identified: Arc<PageDeletions>,
     others: Deletions,
 }
@@ -17,9 +17,10 @@ pub struct ScanDeletions {
 /// The deletions that may remove rows from one block or head.
 #[derive(Clone, Default)]
 pub struct SourceDeletions {
-    /// Their rows are found once, and then left out by position. That keeps all shortcuts of a scan.
+    /// Deletions whose rows are found once and then skipped by position, so that the scan keeps all its fast
+    /// paths.
     pub by_position: Option<Arc<PageDeletions>>,
-    /// They are applied to the complete rows that each scan returns.
+    /// Deletions that are applied to the complete rows that each scan returns.
     pub by_content: Deletions,
 }
 

@@ -7,10 +7,12 @@ use base::unit::{DAY_NS, SECOND_NS};
 use model::{RunStats, StreamQuery, TimeRange};
 use std::sync::Arc;
 
-/// Time that is added for blocks. Their writer has another clock, and the rows of a cut-off ingester appear only with their block.
+/// Extra look-back time for blocks, because their writer has a different clock, and the rows of a cut-off
+/// ingester appear only with their block.
 const MARGIN_NS: i64 = 30 * SECOND_NS;
 
-/// Age of the oldest rows that are looked for. Every rule group asks in each evaluation, which must not go through a year of blocks.
+/// Maximum age of the rows that are searched. Every rule group runs this search in each evaluation, so it
+/// must not go through a year of blocks.
 const AGE_NS_MAX: i64 = 2 * DAY_NS;
 
 /// Time ranges of the late rows in `meta` that have arrived in the last `within_ns`.
@@ -19,7 +21,8 @@ pub(super) fn runs(engine: &Engine, meta: &BlockMeta, query: &StreamQuery, withi
     runs_since(&meta.late, since_ns, query.range)
 }
 
-/// The blocks that have such rows. New blocks are always in memory, so this needs no bucket.
+/// Returns the blocks with late rows that have arrived in the last `within_ns`. New blocks are always in
+/// memory, so this needs no bucket.
 pub(super) fn find(engine: &Engine, query: &StreamQuery, within_ns: i64) -> Vec<Arc<BlockMeta>> {
     let start_ns = query.range.start_ns.max(engine.clock.now_ns().saturating_sub(AGE_NS_MAX));
     let mut blocks =

@@ -1,6 +1,6 @@
 //! Chooses which pages in a block must be read, using the block's template index, filters and counts. These
-//! only save work, so a query continues without them if they are damaged or the bucket is down: the pages may
-//! be cached.
+//! only save work, so a query continues without them if they are damaged, or if the bucket is down, because
+//! the pages themselves may be cached.
 
 use crate::block::{Block, DecidedPages, HiddenPages, ScanPlan, UnreadCounts};
 use crate::block_cache::RoundTrips;
@@ -27,7 +27,8 @@ pub struct PageChoice {
 }
 
 impl PageChoice {
-    /// Reads what can rule out or count pages, which includes the `unread` counts, and applies it.
+    /// Reads and applies the template index, the filters and the `unread` counts, which rule out pages or
+    /// answer them without a scan.
     ///
     /// # Errors
     /// Errors of reading the block.

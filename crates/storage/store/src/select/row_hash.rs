@@ -1,7 +1,8 @@
 //! Hashes that stand for the bodies of rows.
 //!
-//! A query that only counts rows needs no bodies, but equal rows of several nodes must count once. So other nodes send a hash
-//! instead of each body. Two different bodies with one hash, in rows of one stream with equal time, are one pair in 2^64.
+//! A query that only counts rows needs no bodies, but equal rows on several nodes must count once. So other
+//! nodes send a hash instead of each body. Two different rows of one stream with the same time are mistaken
+//! for duplicates with a probability of 1 in 2^64.
 
 use model::RowColumns;
 use xxhash_rust::xxh3::xxh3_64;

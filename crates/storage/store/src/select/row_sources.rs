@@ -1,4 +1,5 @@
-//! The sources of the rows of a time range, by which a caller can tell whether a result that it has kept is still right.
+//! Lists the blocks and head runs that hold the rows of a time range. A caller compares these lists to tell
+//! whether a cached result is still valid.
 
 use crate::engine::Engine;
 use base::Result;

@@ -23,11 +23,12 @@ pub struct Overlap {
     pub range: TimeRange,
 }
 
-/// For each stream of an [`Overlap`] its times in one block, ascending.
+/// For each stream of an [`Overlap`], its timestamps in one block, ascending.
 type StreamTimes = Vec<Vec<i64>>;
 
 impl Overlap {
-    /// Keeps the streams that have no time in both `blocks`. Blocks never change, so the result is cached.
+    /// Keeps only the streams for which no timestamp occurs in both `blocks`. Blocks never change, so the
+    /// result is cached.
     ///
     /// # Errors
     /// Errors of reading the blocks; [`base::ErrorKind::Limit`] if their times do not fit into the `budget`.

@@ -1,7 +1,8 @@
 //! Returns the spans of a task without merging them.
 //!
-//! A page of a time slice has a short run for each of its streams, so a query spends more time on runs than on spans. Spans therefore
-//! skip the groups and the pending keys of the merger, which only rows that wait for others need.
+//! A page of a time slice has a short run for each of its streams, so a query would spend more time on runs
+//! than on spans. Spans therefore bypass the merger's groups and pending keys, which are needed only for rows
+//! that must wait for other rows.
 
 use super::read_order::{KeyRange, ReadOrder};
 use super::run_merger::{RunMerger, RunOrigin, SourceRun};
@@ -11,7 +12,7 @@ use page::VersionCheck;
 use std::cmp::Reverse;
 
 /// Turns a task's `runs` into the selection's runs, in read order. `bound_ns` limits the times of all later
-/// tasks. `is_alone` tells whether no source but the given one can have rows at some keys.
+/// tasks. `is_alone(source, keys)` says whether `source` is the only source that can have rows at `keys`.
 ///
 /// # Errors
 /// [`base::ErrorKind::Bug`] for a run that has no spans in columns.
@@ -51,7 +52,7 @@ pub fn in_read_order(
     Ok(ordered)
 }
 
-/// Keys at which the spans at `keys` can have versions.
+/// Widens a key range to cover the keys at which its spans can have other versions.
 fn keys_of_versions(KeyRange { near, far }: KeyRange) -> KeyRange {
     let distance_ns = VersionCheck::DISTANCE_NS;
     KeyRange { near: near.saturating_add(distance_ns), far: far.saturating_sub(distance_ns) }

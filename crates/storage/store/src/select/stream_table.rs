@@ -10,9 +10,9 @@ use base::{ByteBudget, Lease, Result};
 use hashbrown::HashMap;
 use model::{Labels, RunStats, StreamStats, TimeRange};
 
-/// Lengths of the times whose runs are added up, from the first choice to the last.
+/// Periods by which runs are summed, in the order in which they are tried.
 const PERIODS_NS: [i64; 2] = [HOUR_NS, DAY_NS];
-/// Part of the budget that runs may take before more of them are added up.
+/// Runs may take the budget divided by this number before they are summed.
 const RUN_MEMORY_PARTS: u64 = 16;
 
 /// Statistics of streams, with a lease on their memory.
@@ -81,7 +81,8 @@ impl StreamTable {
             self.periods += 1;
             self.add_up_by_period();
         }
-        // The remaining runs cannot be added up, and must not be tried again with each block.
+        // The remaining runs cannot be summed, so the threshold is raised to avoid trying again after each
+        // block.
         self.run_count_max = self.run_count_max.max(2 * self.run_count);
     }
 
@@ -99,7 +100,8 @@ impl StreamTable {
     }
 }
 
-/// Adds up the runs that lie in the same period. Those that reach out of `range` stay, because only a part of their rows counts.
+/// Sums the runs that lie within the same period. A run that extends beyond `range` stays separate, because
+/// only some of its rows count.
 fn add_up(runs: &mut Vec<RunStats>, range: TimeRange, period_ns: i64) {
     let period_of = |run: &RunStats| {
         let period = run.min_ns.div_euclid(period_ns);
@@ -107,7 +109,8 @@ fn add_up(runs: &mut Vec<RunStats>, range: TimeRange, period_ns: i64) {
         (is_inside && period == run.max_ns.div_euclid(period_ns)).then_some(period)
     };
     runs.sort_by_key(|run| (period_of(run), run.min_ns, run.max_ns, run.rows, run.bytes));
-    // Equal runs were written by two nodes. Usage reports count them once, and could not find them in a sum.
+    // Identical runs are the same rows, written by two nodes. Usage reports count them once, and could no
+    // longer recognise them in a sum.
     runs.dedup();
     runs.dedup_by(|run, sum| {
         let is_same = period_of(run).is_some() && period_of(run) == period_of(sum);

@@ -68,8 +68,11 @@ fn part_of(
     Some(ScanTask { keys, expected, source, input }).filter(|task| !task.expected.is_empty())
 }
 
-/// Divides `whole` into adjacent ranges, so that each long range without a key of `shared` is one of them. The ranges of
-/// `shared` lie within `whole`, in any order.
+/// Divides `whole` into adjacent ranges, so that each long stretch that `shared` does not touch becomes a
+/// range of its own. The ranges of `shared` lie within `whole`, in any order.
+///
+/// For `whole` 0 to 99 and the shared ranges 10 to 19 and 30 to 39, the result is 0 to 39 and 40 to 99. The
+/// stretches 0 to 9 and 20 to 29 are too short.
 fn divide(whole: KeyRange, mut shared: Vec<KeyRange>) -> Vec<KeyRange> {
     // A wider type has room for the keys next to the ends of `whole`.
     let (start, end) = (i128::from(whole.far), i128::from(whole.near) + 1);

@@ -118,6 +118,7 @@ async fn run_with_peers(
         if counts_only(&selection) { HeadContent::MatchingHashes } else { HeadContent::MatchingRows };
     let mut peer_heads: Vec<PeerHead> = Vec::new();
     let (mut rest, mut end) = (selection.range, ScanEnd::default());
+    // `has_all_rows` says that the other nodes send complete rows without a row limit.
     let mut has_all_rows = content == HeadContent::MatchingRows && selection.row_limit.is_none();
     loop {
         let part = reader.read().await?;
@@ -142,14 +143,16 @@ async fn run_with_peers(
                 .collect::<Result<Vec<_>>>()
         };
         peer_heads.extend(engine.pool.run(fill).await??);
+        // `window` is the time range for which all nodes have now sent their rows. The rest is scanned in
+        // later passes.
         let (window, behind) = match part.end_ns {
             Some(end_ns) => split(rest, end_ns, selection.direction),
             None => (rest, TimeRange::new(0, 0)),
         };
         rest = behind;
         if !is_empty(window) {
-            // Read this after the rows, so that rows which were moved to blocks in the meantime are found
-            // there.
+            // The catalogue is read after the rows, so that rows which were flushed in the meantime are found
+            // in its blocks.
             engine
                 .read_told_entries(part.catalogue_entry, part.newer_entries, &selection.completeness)
                 .await?;

@@ -10,7 +10,8 @@ use std::collections::BTreeMap;
 use std::sync::atomic::Ordering;
 use xxhash_rust::xxh3::xxh3_64;
 
-/// Empty marker object which says that the copy has every document of its part. No tenant can have this name.
+/// Name of an empty marker object, which says that the copy has every document of its folder. No tenant can
+/// have this name.
 const COMPLETE: &str = "@complete";
 
 /// Space that bulky documents leave free, because the write-ahead log shares their disk.
@@ -43,9 +44,11 @@ impl DocumentCopy<'_> {
         self.bucket.put(COMPLETE, Bytes::new()).await
     }
 
-    /// Stores `objects` and deletes the versions before `first`, which is the oldest version needed to read the newest object.
+    /// Stores `objects` and deletes the versions before `first`, which is the oldest version needed to read
+    /// the newest object.
     ///
-    /// Disk errors. The document is then discarded from the copy, so that its earlier content is neither read nor restored.
+    /// Fails on a disk error, or if a version of a journal is missing. The document is then discarded from
+    /// the copy, so that its earlier content is neither read nor restored.
     pub async fn keep(&self, name: &str, first: u64, objects: &BTreeMap<u64, Bytes>) -> Result<()> {
         let Some((newest, _)) = objects.last_key_value() else { return Ok(()) };
         let _turn = self.turn(name).await;
@@ -138,6 +141,8 @@ impl DocumentCopy<'_> {
         Ok(())
     }
 
+    /// Takes the lock for the document `name`. Documents share a fixed number of locks, chosen by the hash of
+    /// the name.
     async fn turn(&self, name: &str) -> tokio::sync::MutexGuard<'_, ()> {
         let turns = &self.documents.part.turns;
         turns[xxh3_64(name.as_bytes()) as usize % turns.len()].lock().await

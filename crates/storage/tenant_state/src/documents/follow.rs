@@ -29,8 +29,8 @@ impl Documents {
                 let began_ns = self.now_ns();
                 let is_retry = failed_at.is_some_and(|at| at.elapsed() >= RETRY_PAUSE);
                 if self.bucket.may_have_changed(&mut cursor).await || is_retry {
-                    // The state includes whether reads come from the bucket, because owners also refresh at the end of an
-                    // outage, even if no version has changed.
+                    // `listed` holds the versions, and whether reads come from the bucket. So owners also
+                    // refresh at the end of an outage, even if no version has changed.
                     let listed =
                         self.watched_versions("").await.ok().map(|all| (all, self.check_current().is_ok()));
                     if listed.is_none() || listed != known || failed_at.is_some() {

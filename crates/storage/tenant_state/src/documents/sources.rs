@@ -44,6 +44,8 @@ impl<'a> Sources<'a> {
         let mut stored = Listing::default();
         if places != Places::LocalCopy {
             stored = Listing::of(&documents.bucket, name).await?;
+            // If the copy is ahead only because the document was removed on purpose, drop it instead of
+            // restoring it.
             if let Some(copy) = &copy
                 && kept.newest() > stored.newest()
                 && documents.removed_version(name).await? >= kept.newest()
@@ -70,6 +72,7 @@ impl<'a> Sources<'a> {
     pub async fn get(&self, version: u64) -> Result<(Format, Bytes)> {
         let (stored, kept) = (self.stored.sizes.get(&version), self.kept.sizes.get(&version));
         match &self.copy {
+            // The bucket lacks this version, or was not listed, so only the local copy can have it.
             Some(copy) if stored.is_none() && (kept.is_some() || self.stored.sizes.is_empty()) => {
                 return self.get_from(copy, version).await;
             }

@@ -1,4 +1,5 @@
-//! The registry: one declaration for each kind of state. Backups, the removal of tenants, the manual and the marker test follow it.
+//! The registry: one declaration for each kind of state. Backups, the removal of tenants, the manual and the
+//! marker test are all driven by these declarations.
 
 use super::DocumentUsage::{Bulky, Followed, Unannounced, Urgent};
 use super::{Backup, Declaration, DocumentUsage, Expiry, OnDeletion, OnRemoval, Place, Quota, Readers};

@@ -74,7 +74,7 @@ async fn delete_data(client: &Client, options: &DeleteDataOptions) -> Result<()>
     delete(client, form, options.approval).await.map(drop)
 }
 
-/// The response to a dry run.
+/// Sends `form` as a dry run, which counts the matching data, and returns the response.
 async fn count(client: &Client, mut form: Form<'_>) -> Result<Value> {
     form.push(("dry_run", "true"));
     parse(client, while_waiting("counting", client.post_form(PATH, &form)).await?, PATH)

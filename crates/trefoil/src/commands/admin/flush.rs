@@ -20,8 +20,9 @@ pub async fn run(client: &Client) -> Result<()> {
     Ok(())
 }
 
-/// Flushes the server or cluster that uses `storage`, and returns the time before which all its data is there. Unless `connection` has
-/// an address, the server is sought at the port of `config`, and then at the address of the profile.
+/// Flushes the server or cluster that uses `storage`. Returns the time at which the flush began, so all data
+/// received earlier is in the storage. Unless `connection` has an address, the local server at the port in
+/// `config` is tried first, and then the address of the profile.
 pub async fn flush_installation(
     storage: &Bucket,
     connection: &ConnectionOptions,

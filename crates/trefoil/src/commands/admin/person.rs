@@ -1,4 +1,8 @@
 //! Builds the selections that find one person's data in all signals.
+//!
+//! A field may be spelt in several ways, so `user.id` is also searched as `user_id` and `userId`. Logs are
+//! matched by their text, their labels and structured metadata, and nested JSON keys. Metrics are matched by
+//! label, and spans by attribute, also as a number if the value is an integer.
 
 use crate::args::admin::SelectionOptions;
 use anyhow::{Result, bail};

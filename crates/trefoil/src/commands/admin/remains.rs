@@ -111,7 +111,8 @@ async fn has_value(client: &Client, path: &str, value: &str) -> Result<bool> {
     Ok(has_word(&serde_json::from_str(&text).unwrap_or(Value::String(text)), value))
 }
 
-/// Whether any string in `json` contains `word`. Numbers are not searched, because they are positions, sizes and versions.
+/// Whether any string in `json`, other than a timestamp, contains `word`. Numbers are not searched, because
+/// they are positions, sizes and versions.
 fn has_word(json: &Value, word: &str) -> bool {
     match json {
         Value::String(text) => {

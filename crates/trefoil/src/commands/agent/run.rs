@@ -201,7 +201,7 @@ fn report(file: &AgentFile) {
         "if this file comes from Promtail, the agent differs from it"
     };
     for note in &file.differences {
-        // This is no warning, because many files cannot avoid it.
+        // This is not logged as a warning, because many files cannot avoid these differences.
         tracing::info!(difference = note.title, note = note.to_string(), "{message}");
     }
     for (key, effect) in &file.effects {

@@ -1,5 +1,5 @@
-//! The sources in `trefoil agent status`. A host can have hundreds, so each has one short row, and their problems follow at the end,
-//! where they stay on the screen.
+//! Prints the sources in `trefoil agent status`. A host can have hundreds, so each gets one short row. Their
+//! problems are printed last, so that they do not scroll off the screen.
 
 use super::age;
 use crate::terminal::{Colors, bytes_text, count_text, print_table};
@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 /// The name comes last, so that one long path does not widen all rows.
 const HEADING: [&str; 8] =
     ["lines", "joined", "split", "left out", "last line", "to read", "time format", "source"];
-/// Most names that are printed for one reason or error.
+/// Maximum number of names that are printed for one reason or error.
 const NAMES_MAX: usize = 10;
 
 /// Prints a table for each job, then the files that are not read, and then the failures.

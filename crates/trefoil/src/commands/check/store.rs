@@ -1,4 +1,5 @@
-//! `trefoil check --bucket`: tries the storage of a configuration, and says what it is good for.
+//! `trefoil check --bucket`: tests the configured storage, and reports whether a single server or a cluster
+//! can use it.
 
 use anyhow::{Result, bail};
 use base::metrics::Registry;

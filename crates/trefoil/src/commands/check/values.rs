@@ -49,6 +49,7 @@ fn check_part(options: &CheckOptions, named: Option<Chart>, file: &Value) -> Res
 fn check_values(options: &CheckOptions, chart: Chart, file: &Value) -> Result<()> {
     let mut translated = chart::translate(chart, file);
     migrate::verdicts::verify_values(file, &mut translated);
+    // Wrap the stages in a minimal agent configuration, to find their differences from Promtail.
     let stages = &translated.values["agent"]["logs"]["stages"];
     let pods = serde_json::json!({"scrape_configs": [{"job_name": "pods", "pipeline_stages": stages}]});
     if let Ok(pods) = migrate::agent::parse(&pods) {

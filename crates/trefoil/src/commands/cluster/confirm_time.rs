@@ -1,4 +1,4 @@
-//! `trefoil cluster confirm-time`: tells all nodes the time of this machine.
+//! `trefoil cluster confirm-time`: confirms the current time to all nodes, using the clock of this host.
 
 use crate::args::ConnectionOptions;
 use crate::commands::client::{Client, refusal};

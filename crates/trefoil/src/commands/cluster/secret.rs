@@ -61,8 +61,8 @@ async fn complete_token(cluster: &OwnCluster, entry: &mut Value) -> Result<()> {
     Ok(())
 }
 
-/// Sets `key` in the Secret `name`, and returns the object. An existing Secret also gets the annotations, without which Argo CD would
-/// delete one that the chart does not render.
+/// Sets `key` in the Secret `name`, which is created if necessary, and returns the object. An existing Secret
+/// also gets the annotations, because Argo CD would otherwise delete a Secret that the chart does not render.
 async fn write(
     cluster: &OwnCluster,
     name: &str,

@@ -16,7 +16,7 @@ use serde::Deserialize;
 /// Endpoint for imports of samples.
 const PATH: &str = "/trefoil/api/v1/import/metrics";
 
-/// Endpoint for live samples. It takes the import if an older server or a proxy lacks [`PATH`].
+/// Endpoint for live samples. The import falls back to it if an older server or a proxy lacks [`PATH`].
 const LIVE_PATH: &str = "/api/v1/write";
 
 /// A remote write without series, in Snappy.
@@ -40,14 +40,16 @@ pub struct Destination {
 }
 
 impl Destination {
-    /// Asks the server, and prints its warning. `org_id` is the tenant that the command line names.
+    /// Fetches the server's description of the tenant, and prints its warning. Falls back to `LIVE_PATH` if
+    /// the server has no import endpoint. `org_id` is the tenant that the command line names.
     pub async fn ask(client: &Client, org_id: &str) -> Result<Self> {
         if let Ok((200, text)) = client.send(Method::GET, PATH, None).await
             && let Some(destination) = Self::read(client, &text)
         {
             return Ok(destination);
         }
-        // Proxies answer an unknown path with any status. A push tells that apart from a wrong token, and waits for a busy server.
+        // A proxy may answer an unknown path with any status. An empty push distinguishes that case from a
+        // wrong token, and waits for a busy server. The first request is then tried again.
         if let Some(reason) = push_body(client, LIVE_PATH, EMPTY_PUSH, true, false).await? {
             bail!("{reason}");
         }

@@ -31,6 +31,7 @@ pub async fn check(client: &Client, sources: &[Source], added: &Labels) -> Resul
     for probe in base::task::run_blocking(move || probes(&source, &added)).await {
         // A push-only token cannot query, and the import reports any other failure itself.
         let Ok(live) = live_series(client, &probe).await else { return Ok(()) };
+        // `missing` becomes the intersection of the extra labels of all live series.
         for mut labels in live {
             labels.retain(|name, _| probe.get(name).is_none());
             missing

@@ -23,7 +23,8 @@ pub async fn follow(client: &Client, options: &ImportOptions) -> Result<bool> {
     let is_plain =
         options.label.is_empty() && options.from.is_none() && options.to.is_none() && !options.again;
     let ([path], true) = (options.paths.as_slice(), is_plain) else { return Ok(false) };
-    // A server can have its data there only if this directory exists. Other imports need no further request.
+    // A server that has replaced this Prometheus keeps its data in this subdirectory. If it does not exist,
+    // the server need not be asked.
     if !path.join(migrate::product::PROMETHEUS_DATA_DIRECTORY).is_dir() {
         return Ok(false);
     }

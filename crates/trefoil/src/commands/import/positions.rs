@@ -68,7 +68,8 @@ impl Positions {
         self.is_frozen = true;
     }
 
-    /// Writes the file. Without it the next run begins anew, so errors are no reason to stop.
+    /// Writes the file. Errors are ignored, because without the file the next run merely starts from the
+    /// beginning.
     pub fn save(&self) {
         let (Some(path), Ok(text)) = (&self.path, serde_json::to_vec_pretty(&self.known)) else { return };
         let _ = path.parent().map(std::fs::create_dir_all);

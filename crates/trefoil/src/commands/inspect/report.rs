@@ -89,7 +89,7 @@ impl Report<'_> {
         }
     }
 
-    /// Adds the size of each kind of section over all pages, and of the tables behind the pages.
+    /// Adds the size of each kind of section over all pages, and of the tables in the block's tail.
     fn add_sections(&mut self, inspection: &Inspection) {
         self.title("space");
         let mut sections: BTreeMap<&str, (u64, u64)> = BTreeMap::new();

@@ -62,7 +62,7 @@ impl CompactLayout {
             0 => String::new(),
             width => self.colors.of(labels, &format!("{labels:<width$} ")),
         };
-        // A line that a stage could not read passes all filters after it, which the reader must know.
+        // A line that a stage could not parse may pass later filters, so the user must see its error.
         let error = line.labels.get("__error__").map(|error| self.colors.warning(&format!("[{error}] ")));
         let exception = exception_of(line).map(|text| self.colors.error(&format!(" {text}")));
         let [error, exception] = [error, exception].map(Option::unwrap_or_default);

@@ -70,7 +70,7 @@ fn print_notes(read: &ReadSummary) {
     }
 }
 
-/// The first of `names`, and the number of the others.
+/// Joins the first `NAMES_MAX` of `names`, and adds the number of the others.
 fn list(names: &[String]) -> String {
     let more = names.len().saturating_sub(NAMES_MAX);
     let first = names[..names.len() - more].join(", ");

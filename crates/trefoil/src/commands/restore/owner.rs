@@ -19,7 +19,8 @@ const DEPTH_MAX: usize = 64;
 /// A restore target inside a directory that is owned by a non-root user.
 pub struct Handover {
     path: PathBuf,
-    /// The path or its nearest ancestor that exists before the restore, and the entry there that leads to the path.
+    /// The path itself or its nearest ancestor that exists before the restore. `entry` is the name in that
+    /// directory that leads towards the path, or `.` for the path itself.
     base: File,
     entry: OsString,
     user: u32,
@@ -37,7 +38,7 @@ impl Handover {
         Some(Self { path, base, entry, user: owner.uid(), group: owner.gid() })
     }
 
-    /// Gives root's files at the path to the owner, also those of an interrupted restore.
+    /// Changes the owner of all of root's files at the path, including those left by an interrupted restore.
     pub fn apply(&self) -> Result<()> {
         self.give(&self.base, &self.entry, 0).with_context(|| {
             format!(

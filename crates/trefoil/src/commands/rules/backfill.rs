@@ -41,7 +41,8 @@ pub async fn run(options: &RulesBackfillOptions) -> Result<()> {
     let mut rules = 0;
     for group in read_groups(&options.file, options.prefer_promql)? {
         let times = evaluation_times(&group, range_ns)?;
-        // Later rules may read what earlier ones have written, so each rule covers the whole time first.
+        // Later rules may read what earlier ones have written, so each rule is backfilled for the whole range
+        // before the next one starts.
         for rule in group.rules.iter().filter(is_wanted) {
             rules += 1;
             let samples = Backfill { client: &client, rule, step_ns: group.interval_ns }.run(&times).await?;
@@ -180,6 +181,8 @@ fn recorded(
     let mut samples = Samples::new();
     for (labels, values) in &values {
         let had_value = *first_ns == last.time_ns + step_ns && last.series.contains(labels);
+        // `open_until_ns` is the step after the series' latest value. If that step has no value, it gets the
+        // staleness marker.
         let mut open_until_ns = if had_value { *first_ns } else { i64::MIN };
         let mut points = Vec::new();
         for time_ns in times {

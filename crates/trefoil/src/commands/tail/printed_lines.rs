@@ -5,7 +5,8 @@ use base::unit::SECOND_NS;
 use std::collections::BTreeSet;
 use std::hash::{BuildHasher, RandomState};
 
-/// Maximum delay with which a line may arrive after other lines with the same timestamp.
+/// Maximum time by which a line may arrive late. A new connection starts this long before the newest printed
+/// line.
 const LATE_NS_MAX: i64 = 30 * SECOND_NS;
 /// Maximum number of lines to remember.
 const LINES_MAX: usize = 50_000;

@@ -25,7 +25,7 @@ pub fn rows(scopes: &[ScopeSpans], spans_max: usize) -> Vec<Row<'_>> {
     for (at, (span, _)) in spans.iter().enumerate() {
         positions.entry(span.span_id).or_insert(at);
     }
-    // A span that names itself as parent, or a missing one, is a root.
+    // A span is a root if its parent is missing, or is the span itself.
     let parents: Vec<Option<usize>> = spans
         .iter()
         .enumerate()
@@ -61,7 +61,8 @@ pub fn rows(scopes: &[ScopeSpans], spans_max: usize) -> Vec<Row<'_>> {
     rows
 }
 
-/// Which spans are shown.
+/// Returns one flag per span, which says whether it is shown. The first `spans_max` spans are chosen, failed
+/// ones first and then by duration, together with their ancestors.
 fn shown(spans: &[(&Span, &Origin)], parents: &[Option<usize>], spans_max: usize) -> Vec<bool> {
     if spans.len() <= spans_max {
         return vec![true; spans.len()];

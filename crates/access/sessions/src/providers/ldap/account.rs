@@ -41,7 +41,8 @@ enum TimeFormat {
 }
 
 impl TimeFormat {
-    /// Parses the time into Unix seconds. The numbers 0 and -1 mean that the account never expires.
+    /// Parses the time into Unix seconds. Zero and negative numbers mean that the account never expires, and
+    /// give `i64::MAX`.
     fn parse(self, text: &str) -> Option<i64> {
         let to_seconds: fn(i64) -> i64 = match self {
             Self::WindowsTicks => |ticks| ticks / 10_000_000 - WINDOWS_EPOCH_SECONDS,
@@ -88,6 +89,7 @@ fn parse_generalized_time(text: &str) -> Option<i64> {
     let digits = format!("{:0<14}", local.split(['.', ',']).next().filter(|digits| digits.len() >= 10)?);
     // Parse as a `DateTime`, because a `Timestamp` cannot hold the last day of 9999, which is often used to mean "never".
     let local = DateTime::strptime("%Y%m%d%H%M%S", digits).ok()?;
+    // The offset is read as the number `HHMM`: `+02` gives 200, and `-0530` gives -530.
     let offset: i32 = if zone == "Z" { 0 } else { format!("{zone:0<5}").parse().ok()? };
     let offset_seconds = i64::from(offset / 100) * 3600 + i64::from(offset % 100) * 60;
     Some(local.duration_since(DateTime::constant(1970, 1, 1, 0, 0, 0, 0)).as_secs() - offset_seconds)

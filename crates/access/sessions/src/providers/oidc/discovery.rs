@@ -29,7 +29,8 @@ pub struct Discovery {
     clock: Clock,
     /// The metadata, with the time of the last attempt to read them in Unix nanoseconds.
     cached: Mutex<Option<(Arc<Metadata>, i64)>>,
-    /// Held during a read, so that callers at the same time share it.
+    /// The end time and result of the last read. The lock is held during a read, so that concurrent callers
+    /// share its result.
     last_read: tokio::sync::Mutex<Option<(Instant, Result<Arc<Metadata>>)>>,
 }
 

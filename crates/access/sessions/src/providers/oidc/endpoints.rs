@@ -51,7 +51,8 @@ impl Endpoints {
             .all(|(url, path)| url.strip_prefix(issuer) == Some(path))
     }
 
-    /// Checks that the provider is `issuer`, and that all its endpoints use HTTPS or are on this host.
+    /// Checks that the provider is `issuer`, and that its authorization, token, key and userinfo endpoints
+    /// use HTTPS or are on this host.
     pub fn check(&self, issuer: &str) -> Result<()> {
         if self.issuer != issuer {
             let advice = if self.issuer.contains("{tenantid}") {

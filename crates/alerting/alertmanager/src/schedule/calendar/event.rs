@@ -1,4 +1,8 @@
 //! The times of one event (RFC 5545, 3.6.1).
+//!
+//! `Event::starts` expands an event in the local time of its `DTSTART`. It takes the start itself and the
+//! occurrences of each `RRULE`, adds those of `RDATE`, and removes those of `EXRULE`. The caller applies
+//! `EXDATE` and the changed occurrences. `Length::period` converts an occurrence to UTC.
 
 use super::recurrence::{Budget, Recurrence};
 use super::syntax::{Component, Property, local_time};
@@ -39,9 +43,10 @@ impl Moment {
         self.zone.utc(self.local)
     }
 
-    /// The same moment on the clock of `other`.
+    /// The same moment as a local time in the zone of `other`.
     pub fn on_clock_of(&self, other: &Self) -> DateTime {
-        // A conversion would move a time that the clocks skip.
+        // Keep the local time if both zones agree on it, because a conversion would move a time that a change
+        // of the clocks skips.
         let is_same = self.is_floating || other.zone.utc(self.local) == self.utc();
         if is_same { self.local } else { other.zone.local(self.utc()) }
     }
@@ -67,7 +72,8 @@ impl Length {
 
     fn between(start: &Moment, end: &Moment) -> Self {
         let local = end.on_clock_of(start);
-        // An end in UTC can lie in the second pass of an hour that comes twice.
+        // An end in UTC can lie in the second occurrence of a repeated hour, which a local time cannot
+        // express.
         let exact = if end.is_floating {
             SignedDuration::ZERO
         } else {
@@ -98,7 +104,7 @@ pub struct Event<'a> {
     /// Whether it changes the later occurrences, too.
     pub changes_future: bool,
     pub exceptions: Vec<Moment>,
-    /// Version of the event. The highest one counts.
+    /// `SEQUENCE` and `LAST-MODIFIED`. Of several versions of an event, the highest one counts.
     pub version: (i64, &'a str),
 }
 
@@ -137,7 +143,8 @@ impl<'a> Event<'a> {
         })
     }
 
-    /// Beginnings on the event's clock with their lengths, including all within `window`, before exceptions and changes.
+    /// Maps the local start times of the occurrences to their lengths. The result includes all starts within
+    /// `window`. `EXDATE` and changed occurrences are not applied yet.
     pub fn starts(
         &self,
         window: &RangeInclusive<DateTime>,
@@ -148,7 +155,7 @@ impl<'a> Event<'a> {
         let parse = |text: &str| Recurrence::parse(text, start.local, &|utc| start.zone.local(utc));
         let mut times = |rule: Recurrence| -> Result<Vec<DateTime>> {
             let times = rule.times(window, budget)?;
-            // Occurrences stay in memory, so they cost more than a look at a day.
+            // Occurrences stay in memory, so each costs more of the budget than examining one day.
             budget.spend(16 * times.len())?;
             Ok(times)
         };
@@ -183,7 +190,8 @@ impl<'a> Event<'a> {
         Ok(starts)
     }
 
-    /// The beginning on the event's clock that `moment` refers to. Programs mix dates and times here.
+    /// The local start time of the occurrence that `moment` refers to. Calendar programs mix dates and times
+    /// here, so in that case the date of `moment` is combined with the event's time of day.
     pub fn occurrence_at(&self, moment: &Moment) -> DateTime {
         let local = moment.on_clock_of(&self.start);
         if moment.is_date || (self.start.is_date && local != local.start_of_day()) {

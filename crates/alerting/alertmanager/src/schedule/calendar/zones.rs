@@ -27,7 +27,8 @@ pub enum Zone {
 }
 
 impl Zone {
-    /// A time that is skipped or comes twice has the offset from before the change (RFC 5545, 3.3.5).
+    /// Converts `local` to UTC. A time that is skipped or occurs twice has the offset from before the change
+    /// (RFC 5545, 3.3.5).
     pub fn utc(&self, local: DateTime) -> DateTime {
         match self {
             Self::Iana(zone) => {
@@ -47,6 +48,8 @@ impl Zone {
     }
 }
 
+/// The UTC offset after the last transition that `is_past` accepts, or else the offset before the first
+/// transition.
 fn offset(transitions: &[Transition], is_past: impl FnMut(&Transition) -> bool) -> SignedDuration {
     let last = transitions[..transitions.partition_point(is_past)].last();
     last.map(|last| last.after).or(transitions.first().map(|first| first.before)).unwrap_or_default()
@@ -103,7 +106,7 @@ fn definition(zone: &Component<'_>, until: DateTime, budget: &mut Budget) -> Res
             let rule = Recurrence::parse(rule.value, first, &|utc| utc.saturating_add(before))?;
             times.extend(rule.times(&(EPOCH..=until), budget)?);
         }
-        // Transitions stay in memory, so they cost more than a look at a day.
+        // Transitions stay in memory, so each costs more of the budget than examining one day.
         budget.spend(16 * times.len())?;
         transitions.extend(times.iter().map(|time| Transition {
             utc: time.saturating_sub(before),

@@ -57,6 +57,8 @@ impl<'a> SharedNames<'a> {
     /// Whether `a` and `b` are the same service. A missing part of a place matches any value, unless another known service could
     /// be meant.
     pub fn are_same(&self, a: &NamedService, b: &NamedService) -> bool {
+        // The name is unambiguous if both places identify one service, or if no other service is known to
+        // have the name.
         let is_unambiguous = || match (a.has_namesakes, b.has_namesakes) {
             (true, true) => true,
             (false, false) => !self.0.contains(a.id.name.as_str()),

@@ -23,6 +23,7 @@ pub(in crate::tenant) const RENEWAL_INTERVAL: Duration = Duration::from_secs(4);
 /// All claims of one holder, as its peers get them.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(in crate::tenant) struct ClaimList {
+    /// The holder's position in the order of sending; 0 sends first.
     turn: u32,
     /// Hashes of the keys of the notifications.
     keys: HashSet<u64>,
@@ -39,7 +40,7 @@ impl ClaimList {
 pub(in crate::tenant) struct Takeover {
     turn: u32,
     key: u64,
-    /// The time with which the log will have the notification.
+    /// The timestamp that the notification will have in the log.
     time_ns: i64,
 }
 
@@ -47,7 +48,7 @@ pub(in crate::tenant) struct Takeover {
 pub(in crate::tenant) struct Claims {
     /// The number of deliveries with each key, and the window of their integration.
     own: Mutex<HashMap<u64, (usize, Arc<Window>)>>,
-    /// The newest list of each turn, with the time of its arrival.
+    /// The newest claims of each peer, by the peer's turn, with their arrival time.
     of_peers: Mutex<BTreeMap<u32, (Instant, HashSet<u64>)>>,
     /// The newest takeover of each key, with the time of its arrival.
     takeovers: Mutex<HashMap<u64, (Instant, Takeover)>>,

@@ -113,7 +113,8 @@ impl AlertmanagerState {
         integration: &Integration,
         message: &Message,
     ) -> Result<String> {
-        // Each test has its own incident, or an open one would absorb it.
+        // Each test gets its own incident key, because the service would merge it into an incident that is
+        // still open.
         let starts_ns = message.alerts.first().map_or(0, |alert| alert.starts_ns);
         let incident = &sha256_hex(&format!("{receiver}/{starts_ns}"));
         let target = Target { incident, ..Target::new(receiver, integration, Reason::Unknown) };
@@ -139,6 +140,7 @@ async fn end_test(
         return;
     }
     tokio::time::sleep(Duration::from_secs(60)).await;
+    // The test alert lasts one minute, so the message now reports it as resolved.
     message.now_ns += MINUTE_NS;
     for (receiver, integration) in opened {
         if let Err(error) = shared.send_test(&setup, receiver, integration, &message).await {

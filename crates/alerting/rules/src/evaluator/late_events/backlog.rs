@@ -1,4 +1,4 @@
-//! Times for which a rule is still to be evaluated.
+//! The times for which a rule must still be evaluated, as a bounded set of ranges.
 
 use query::shared::eval::window::Steps;
 use std::ops::RangeInclusive;
@@ -18,6 +18,7 @@ impl Backlog {
         }
         self.0.insert(self.0.partition_point(|known| known.start() <= times_ns.start()), times_ns);
         let gaps_ns = self.0.windows(2).map(|pair| pair[1].start().saturating_sub(*pair[0].end()));
+        // With too many ranges, raise `gap_ns` to the smallest gap, so that the nearest ranges are joined.
         let gap_ns = gaps_ns.min().filter(|_| self.0.len() > RANGES_MAX).unwrap_or(0).max(gap_ns);
         self.0.dedup_by(|next, kept| {
             let is_near = next.start().saturating_sub(*kept.end()) <= gap_ns;
@@ -32,10 +33,14 @@ impl Backlog {
         other.0.into_iter().for_each(|times_ns| self.add(times_ns, gap_ns));
     }
 
-    /// Removes the oldest times, and returns up to `count_max` of them that lie on `grid`. Times before the
-    /// grid are dropped.
+    /// Removes the oldest times, and returns up to `count_max` of them that lie on `grid`. Times outside the
+    /// grid's range are dropped.
+    ///
+    /// For example, with a grid of 0, 10, ..., 100 and a `count_max` of 2, the range `15..=60` gives the
+    /// steps 20 and 30, and `31..=60` remains.
     pub fn take(&mut self, grid: Steps, count_max: i64) -> Option<Steps> {
         let Steps { step_ns, .. } = grid;
+        // Rounds a time down to the grid.
         let step_until = |time_ns: i64| time_ns - (time_ns - grid.end_ns).rem_euclid(step_ns);
         while !self.0.is_empty() {
             let times_ns = self.0.remove(0);

@@ -1,5 +1,9 @@
-//! Classifies how missing series and rows can change the result of an expression. The three query languages
-//! use the same names for their operations, so one table serves all.
+//! Classifies how missing series and rows can change the result of an expression.
+//!
+//! The syntax tree is folded from the selectors upwards with `of_function` and `of_operator`. The three query
+//! languages use the same names for their operations, so these tables serve all of them. For example, if
+//! series of `x` may be missing, `x` is `Fewer` and `sum(x)` is `Lower`. `sum(x) > 3` is still `Lower`, but
+//! `sum(x) < 3` is `Any`, because the missing series alone could make it true.
 
 use crate::expression::{Ambiguous, Expression, Syntax};
 use model::Matcher;
@@ -67,6 +71,8 @@ impl MissingData<'_> {
                 }
                 let name = call.function.signature().name;
                 let argument = call.args.iter().map(|arg| self.on_samples(arg)).max().unwrap_or(Effect::None);
+                // A function over the range of each series is exact for the series that remain, if these have
+                // no gaps.
                 let is_per_series =
                     name != "absent_over_time" && call.args.iter().any(|arg| matches!(arg, Expr::Range(_)));
                 let is_exact = is_per_series && !self.has_gaps && argument == Effect::Fewer;
@@ -91,8 +97,10 @@ fn of_function(name: &str, argument: Effect) -> Effect {
     }
 }
 
+/// The effect on `left operator right`, given the effects on its operands.
 fn of_operator(left: Effect, operator: &str, right: Effect) -> Effect {
     use Effect::{Any, Fewer, Lower, None, Zero};
+    // `x or vector(0)` turns a missing result into a value that is too low.
     if (operator, right) == ("or", Zero) {
         return if left <= None { None } else { left.max(Lower) };
     }
@@ -101,8 +109,10 @@ fn of_operator(left: Effect, operator: &str, right: Effect) -> Effect {
         (None, _, None) | (_, "unless", None) => left,
         (Any, ..) | (.., Any) | (_, "unless", _) | (_, "or", None) => Any,
         (_, "and", _) => left.max(Fewer),
+        // A ratio of two sums is correct for the remaining data.
         (Lower, "/", Lower) => Fewer,
         (None | Fewer, _, None | Fewer) | (_, "or" | "+" | "*", _) => left.max(right),
+        // A value that is too low can only make these comparisons fail, or these results too low.
         (Lower, ">" | ">=", _) | (_, "<" | "<=", Lower) | (Lower, "-" | "/", None | Fewer) => Lower,
         _ => Any,
     }

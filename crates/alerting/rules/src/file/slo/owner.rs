@@ -1,5 +1,10 @@
-//! Keeps SLOs with the same name apart if their owners have different policies. A team cannot see which names others use, and an SLO
-//! with a wider policy can read the team's series. Stored groups have only the rules of their SLOs, so this works on rules.
+//! Keeps SLOs with the same name apart if their owners have different policies. This is needed because a team
+//! cannot see which names others use, and an SLO with a wider policy can read the team's series.
+//!
+//! Stored groups contain only the generated rules of their SLOs, so `separate_by_owner` rewrites these rules.
+//! A team's recorded rates get the label `slo_owner`, and the rules that read them get a matcher on it. For
+//! the owner id `a1`, `{slo="x"}` becomes `{slo_owner=~"|a1", slo="x"}`. For an unrestricted owner, it
+//! becomes `{slo_owner="", slo="x"}`.
 
 use super::{
     BUDGET_LEFT, ERROR_RATE, FAST_ALERT, FAST_RATIO, NO_DATA_ALERT, SLI, SLO, SLOW_ALERT, SLOW_RATIO,
@@ -22,7 +27,8 @@ pub(crate) struct BudgetKey<'a> {
     owner: Option<String>,
 }
 
-/// The error budgets of the SLOs in `group`, each with the hash of what is counted in it. Rules of earlier releases have no hash.
+/// The error budgets of the SLOs in `group`, each with the hash of its SLI, which identifies the requests
+/// that it counts. Rules of earlier releases have no hash.
 pub(crate) fn error_budgets(group: &RuleGroup) -> impl Iterator<Item = (BudgetKey<'_>, Option<&String>)> {
     group.rules.iter().filter(|rule| rule.record == ERROR_RATE).filter_map(|rule| {
         let key = BudgetKey { slo: rule.labels.get("slo")?, owner: group.policy().selectors_id() };

@@ -7,7 +7,8 @@ const REST: &str = "*";
 const SEGMENTS_MAX: usize = 6;
 const SEGMENT_BYTES_MAX: usize = 40;
 
-/// The method and the path of `target`, without its host, query and ids. It is empty if `target` has no path.
+/// The method and the path of `target`, without its host, query and ids. For example, `GET` and
+/// `https://shop/users/42/orders?page=2` give `GET /users/{id}/orders`. It is empty if `target` has no path.
 pub fn of(method: &str, target: &str) -> String {
     let target = target.split(['?', '#', ' ']).next().unwrap_or_default();
     let path = match target.split_once("://") {
@@ -31,7 +32,8 @@ fn is_id(segment: &str) -> bool {
     segment.len() > SEGMENT_BYTES_MAX || segment.contains(['@', '%']) || (digits > 0 && !is_name)
 }
 
-/// Cuts `route` to its first `segments`, for sites whose paths contain product or user names.
+/// Cuts `route` to its first `segments`, for sites whose paths contain product or user names. With 2
+/// segments, `GET /a/b/c` becomes `GET /a/b/*`.
 pub fn shortened(route: &str, segments: usize) -> String {
     match route.match_indices('/').nth(segments) {
         Some((end, _)) => format!("{}/{REST}", &route[..end]),

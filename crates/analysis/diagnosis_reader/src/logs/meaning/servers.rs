@@ -67,5 +67,6 @@ pub fn reported_death(line: &str) -> Option<(&str, &str)> {
         r"(?P<all>(?:[Oo]ut of memory: )?Killed process \d+ \((?P<process>[\w-]+)[^)]*\)|(?P<unit>[\w-]+)\.service: Failed with result '[\w-]+')",
     );
     let groups = DEATH.captures(line.as_bytes())?;
+    // Only one of the two groups matches and the other is empty, so `max` picks the name.
     Some((group(&groups, "all"), group(&groups, "process").max(group(&groups, "unit"))))
 }

@@ -34,7 +34,8 @@ pub fn is_slow_statement(line: &[u8]) -> bool {
     find(line).is_some()
 }
 
-/// A statement without its comments and values, so that all its executions are equal.
+/// A statement without its comments and values, so that all its executions are equal. For example, `WHERE id
+/// IN (1, 2, 3)` becomes `WHERE id IN (?)`.
 pub fn without_values(statement: &str) -> String {
     let statement = COMMENTS.replace_all(exceptions::cut(statement, STATEMENT_BYTES_MAX), "");
     let statement = LISTS.replace_all(&VALUES.replace_all(&statement, "?"), "?");

@@ -1,4 +1,4 @@
-//! Records of the log.
+//! Decodes the records of Prometheus' write-ahead log. The first byte of a record is its type.
 
 use crate::metric_files::bytes::Reader;
 use base::Result;
@@ -112,6 +112,8 @@ fn samples_with_start<T>(
     Ok(found)
 }
 
+/// Reads a native histogram. If `is_integer` is set, the counts are varints, and each bucket count is a delta
+/// from the previous bucket. Otherwise the counts are absolute floats.
 fn histogram(reader: &mut Reader<'_>, is_integer: bool) -> Result<Histogram> {
     let reset_hint = ResetHint::from_number(reader.byte()?).unwrap_or_default();
     let schema = reader.signed_varint()? as i32;

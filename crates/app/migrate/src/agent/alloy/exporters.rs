@@ -99,6 +99,9 @@ fn has_one_network_filter(keys: &Keys) -> bool {
     keys.peek()["netdev"]["device_exclude"] == keys.peek()["netclass"]["ignored_devices"]
 }
 
+/// Translates the device filters into relabel rules. For each filter, the first rule marks the series whose
+/// device matches, the second drops the marked series (for an exclude filter) or the unmarked ones (for an
+/// include filter), and the third removes the mark.
 fn host_filters(keys: &Keys) -> Vec<Value> {
     const MARK: &str = "__tmp_excluded";
     let mut rules = Vec::new();
@@ -147,6 +150,8 @@ fn containers(keys: &Keys) -> Value {
     json!({"enabled": true, "labels": labels, "docker_labels": docker_labels, "other_cgroups": others.join("|")})
 }
 
+/// Returns rules that drop the groups of metrics that are missing from `enabled_metrics`. If that list is
+/// empty, they drop the groups in `disabled_metrics`.
 fn container_filters(keys: &Keys) -> Vec<Value> {
     let enabled = keys.texts("enabled_metrics");
     let includes = !enabled.is_empty();

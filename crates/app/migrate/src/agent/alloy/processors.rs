@@ -102,7 +102,9 @@ fn span_metrics(settings: &mut Map<String, Value>) {
     }
 }
 
-/// Renames the keys in a section to the Collector's names.
+/// Renames the keys in the section at `path`, and in the sections below it, to the Collector's names. For
+/// example, the `action` blocks of the processor `attributes` become the list `actions`, even if there is
+/// only one block.
 fn with_lists(path: &str, keys: Map<String, Value>) -> Value {
     let items = ITEMS.iter().find(|(place, _)| *place == path).map_or(&[][..], |(_, items)| items);
     let key = |(name, value): (String, Value)| {

@@ -23,7 +23,8 @@ const NO_EXPORTER: KeyEffect = refused(
     "the agent has no such exporter; run the exporter beside the agent, and put its address into the targets of prometheus.scrape",
 );
 
-/// Adds a component `prometheus.scrape`.
+/// Adds a component `prometheus.scrape`. Each group of targets with the same relabel rules becomes one scrape
+/// job. A built-in exporter among the targets becomes a section of the agent instead, such as `host_metrics`.
 pub fn add(block: &Block, values: &Values<'_>, next: Next, network: &mut Network) -> KeyEffect {
     let keys = values.keys(block);
     for key in ["start_timestamp_zero_ingestion", "enable_type_and_unit_labels"] {
@@ -62,7 +63,8 @@ pub fn add(block: &Block, values: &Values<'_>, next: Next, network: &mut Network
         job.insert("static_configs".to_owned(), static_configs.into());
         found.into_iter().for_each(|(list, settings)| push(&mut job, &list, settings));
         job.insert("relabel_configs".to_owned(), rules.into());
-        // A job that scrapes the agent itself is not divided within a group, because each member has to scrape its own address.
+        // A job that scrapes the agent itself is not sharded across a group of agents, because each agent has
+        // to scrape its own address.
         if has_self {
             job.remove(DIVIDED);
         }
@@ -95,7 +97,7 @@ fn take_built_in(keys: &Keys) {
     }
     keys.only("extra_metrics", &json!(false), REASON);
     keys.only("params", &json!({}), REASON);
-    // Opening the block accepts an empty one.
+    // Opening the block marks it as known, so an empty `clustering` block is not reported.
     keys.section("clustering");
     keys.allow(harmless::BUILT_IN_SCRAPE);
 }

@@ -121,6 +121,8 @@ fn kafka(keys: &Keys) -> Value {
     }
     let theirs = keys.section("authentication");
     let (mut authentication, sasl) = (Value::from(theirs.renamed(&["type"])), theirs.section("sasl_config"));
+    // The block whose `tls_config` applies. With SASL that is `sasl_config`, and only if `use_tls` is set,
+    // unless the type is `ssl`.
     let mut with_tls = Some(&theirs);
     if theirs.has("sasl_config") {
         if sasl.has("oauth_config") {
@@ -197,10 +199,11 @@ fn files(block: &Block, values: &Values<'_>) -> Vec<Value> {
 
 fn pods(block: &Block, values: &Values<'_>) -> Vec<Value> {
     let keys = values.keys(block);
-    // Opening the block accepts an empty one.
+    // Opening the block marks it as known, so an empty `clustering` block is not reported.
     keys.section("clustering");
     let cluster = client::kubernetes(&keys);
-    // Lines from the API server have no container log format, file name or stream, so remove these from the lines read from files.
+    // Alloy gets these lines from the API server, without the container log format and without the labels
+    // `filename` and `stream`. The agent reads the log files instead, so it removes all three.
     let common = Map::from_iter([(
         "pipeline_stages".to_owned(),
         json!([{"cri": {"docker_fallback": true}}, {"labeldrop": ["filename", "stream"]}]),
@@ -211,6 +214,8 @@ fn pods(block: &Block, values: &Values<'_>) -> Vec<Value> {
         "__meta_kubernetes_pod_name",
         "__meta_kubernetes_pod_container_name",
     ];
+    // Targets without a `job` label get the name of the component, and those without an `instance` label get
+    // `NAMESPACE/POD:CONTAINER`.
     let defaults = [
         json!({"source_labels": ["job"], "regex": "", "target_label": "job", "replacement": keys.path()}),
         json!({"source_labels": names, "regex": ";(.+);(.+);(.+)", "target_label": "instance", "replacement": "$1/$2:$3"}),

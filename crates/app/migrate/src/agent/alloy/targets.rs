@@ -1,4 +1,9 @@
-//! Lists of targets, and the components that find and relabel them.
+//! Resolves Alloy's lists of targets.
+//!
+//! In Alloy, targets flow through components, for example from `discovery.kubernetes` through
+//! `discovery.relabel` to `prometheus.scrape`. The agent has discovery settings and relabel rules inside each
+//! job instead. `Search` therefore follows the references backwards from the consumer, and returns the
+//! origins of the targets, grouped by the rules that they pass through.
 
 use super::super::network::missing;
 use super::client;
@@ -21,7 +26,8 @@ const PARTS_MAX: usize = 10_000;
 pub struct Targets {
     /// Labels of the static targets in the file.
     pub fixed: Vec<Value>,
-    /// Sections such as `kubernetes_sd_configs`, each with its settings.
+    /// The service discovery that finds targets: the name of a list such as `kubernetes_sd_configs`, and the
+    /// settings of one entry.
     pub found: Vec<(String, Value)>,
     /// Components `prometheus.exporter.…`, by their names.
     pub exporters: Vec<String>,
@@ -112,6 +118,7 @@ impl Search<'_, '_> {
         }
     }
 
+    /// Concatenates `lists`, and merges the groups that have the same rules and the same `file_match`.
     fn joined(&self, lists: &[Expression], depth: usize) -> Vec<Targets> {
         let mut groups: Vec<Targets> = Vec::new();
         for new in lists.iter().flat_map(|list| self.groups(list, depth + 1)) {

@@ -8,7 +8,8 @@ use serde_json::{Map, Value, json};
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
-/// Attributes of a component that lead to other components, as all in a block `output` do. They are followed instead of evaluated.
+/// Attributes that refer to other components, as all attributes of an `output` block do. They are followed
+/// instead of evaluated.
 const LINKS: &[&str] = &["forward_to", "path_targets", "relabel_rules", "targets", "write_to"];
 /// Attributes at any level that name one component. Their value is the reference as a text.
 const HANDLERS: &[&str] = &["auth", "storage"];
@@ -27,7 +28,8 @@ const READ_FROM_FILES: &[&str] = &[
 /// Maximum number of files that are read to find the name of another file. The limit also stops cycles.
 const NESTED_FILES_MAX: usize = 32;
 
-/// All components of a file.
+/// Evaluates expressions against all components of a file. It records which components are referred to, which
+/// keys are read, and which parts cannot be translated.
 pub struct Values<'f> {
     components: &'f HashMap<String, &'f Block>,
     hostname: &'f str,
@@ -213,6 +215,8 @@ impl<'f> Values<'f> {
             return None;
         }
         let (id, block) = self.component(path)?;
+        // The counter is reset only when the outermost read ends, so it limits the total number of nested
+        // reads, not just their depth.
         let nested = self.nested_files.replace(self.nested_files.get() + 1);
         let name = block.attribute("filename").filter(|_| nested < NESTED_FILES_MAX);
         let name = name.map(|name| placeholder::replaced(&self.value(name)));

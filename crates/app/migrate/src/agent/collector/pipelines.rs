@@ -4,7 +4,9 @@ use super::kind_of;
 use config::keys::Keys;
 use model::Signal;
 
-/// Components that handle only one signal, by their section.
+/// Components that handle only one signal: the pipeline's list, the signal and the component types. A
+/// connector such as `spanmetrics` occurs twice, because it is an exporter of spans and a receiver of
+/// metrics.
 const ONE_SIGNAL: &[(&str, Signal, &[&str])] = &[
     ("receivers", Signal::Line, &["filelog", "file_log", "journald", "syslog", "k8sobjects", "k8s_objects"]),
     ("receivers", Signal::Sample, &["prometheus", "kubeletstats", "kubelet_stats"]),
@@ -47,6 +49,8 @@ pub fn names(keys: &Keys, key: &str) -> Vec<String> {
     keys.text(key).unwrap_or_default().split_terminator(',').map(|name| name.trim().to_owned()).collect()
 }
 
+/// Takes the list `section` of a pipeline, and returns the valid names. Names that are undefined, ambiguous
+/// or meant for another signal are rejected, and so are repeated processors.
 fn components(file: &Keys, pipeline: &Keys, section: &str, signal: Signal) -> Vec<String> {
     let (named, is_end) = (names(pipeline, section), section != "processors");
     if is_end && named.is_empty() {

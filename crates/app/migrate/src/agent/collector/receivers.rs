@@ -113,6 +113,8 @@ fn prometheus(file: &File, keys: &Keys, translation: &mut Translation) -> Vec<Va
     }
     let global = config.section("global");
     global.allow(GLOBAL);
+    // If all `prometheus` receivers have the same `global` section, it becomes the agent's. Otherwise it is
+    // copied into the jobs.
     let mut others =
         file.in_use(|pipeline| &pipeline.receivers).into_iter().filter(|name| kind_of(name) == "prometheus");
     if others.any(|name| file.keys.peek()["receivers"][name]["config"]["global"] != *global.peek()) {

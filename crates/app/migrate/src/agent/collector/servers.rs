@@ -167,6 +167,8 @@ pub fn oauth2_client(keys: &Keys) -> Value {
     oauth2(settings.into())
 }
 
+/// Translates a bearer authenticator. The usual `Authorization: SCHEME TOKEN` becomes `authorization`, and
+/// any other form becomes an entry of `http_headers`.
 fn bearer(options: &mut Options, keys: &Keys) {
     let header = keys.text("header").unwrap_or_else(|| "Authorization".to_owned());
     let scheme = keys.text("scheme").unwrap_or_else(|| "Bearer".to_owned());
@@ -192,6 +194,8 @@ fn bearer(options: &mut Options, keys: &Keys) {
     }
 }
 
+/// Applies one rule of `headers_setter` or `otelcol.auth.headers`. The only header that can be copied from
+/// the incoming request is the tenant header, which turns the forwarding of the tenant back on.
 fn header_rule(options: &mut Options, rule: &Keys) {
     let name = rule.text("key").unwrap_or_default();
     let (value, file, source) = (rule.take("value"), rule.take("value_file"), rule.text("from_context"));

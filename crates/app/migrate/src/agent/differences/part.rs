@@ -9,7 +9,9 @@
 //! | `promtail`, and `expanded` with `-config.expand-env` | a whole file of Promtail |
 //! | `bare_variable`, `nested_variable` | none |
 //!
-//! The translated parts have one form for all originals. The written ones have the keys that a translation leaves out.
+//! Parts of the first two rows come from the translated configuration, so they look the same for every
+//! original collector. The other parts come from the files as they were written, and still have the keys that
+//! the translation leaves out.
 
 use super::stages::{self, Flow};
 use crate::tree;
@@ -65,7 +67,7 @@ impl Part {
     }
 }
 
-/// The parts of a configuration in the keys of the agent.
+/// Splits the translated configuration into parts.
 pub fn of_config(config: &AgentConfig) -> Vec<Part> {
     let file = Part::new("", "", serde_json::to_value(config).unwrap_or_default());
     let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();

@@ -111,6 +111,8 @@ pub const ROWS: &[Difference] = &[
     .minor(),
 ];
 
+/// Whether two pipelines of one signal connect the same receiver to the same exporter, with no processors but
+/// `batch` and `memory_limiter`.
 fn has_parallel_pipelines(service: &Part) -> bool {
     fn names(list: &Value) -> impl Iterator<Item = &str> {
         list.as_array().into_iter().flatten().filter_map(Value::as_str)

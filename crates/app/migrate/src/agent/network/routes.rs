@@ -1,4 +1,8 @@
-//! The routes of data through a network.
+//! Reduces the graph of components to the routes that the agent needs.
+//!
+//! `Routes::new` bypasses the components that only pass data on (`without_links`), removes the steps that
+//! lead to no server (`remove_ends`), and adjusts the conversions of metrics (`convert_samples`). It then
+//! follows each source to find which signals reach which component.
 
 use super::{Kind, Part};
 use indexmap::IndexMap;
@@ -44,6 +48,8 @@ impl Routes {
         self.reached.contains(&(name.to_owned(), signal))
     }
 
+    /// Adds to `reached` every component that gets `signal` from `source`. A connector such as `spanmetrics`
+    /// changes the signal on the way.
     fn follow(&mut self, parts: &IndexMap<String, Part>, source: &str, signal: Signal) {
         let mut open = vec![(source.to_owned(), signal)];
         while let Some((name, signal)) = open.pop() {

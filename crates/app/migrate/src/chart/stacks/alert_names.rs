@@ -33,7 +33,8 @@ const RENAMED: [(&str, &str); 18] = [
 const PREFIXES: [&str; 7] =
     ["Kube", "Node", "Prometheus", "Alertmanager", "etcd", "CPUThrottling", "ConfigReloader"];
 
-/// Matches a matcher on `alertname`. The value is in the first or the second capture group.
+/// A regular expression that finds a matcher on `alertname`, such as `alertname=~"Kube.*"`. The first capture
+/// group has a quoted value, and the second an unquoted one.
 const NAME_MATCHER: &str = r#"\balertname"?\s*(?:=~|!~|!=|=)\s*(?:"([^"]*)"|([^,}]*))"#;
 
 const OTHER_ALERTS: &str = "The chart's alerts replace the stack's default alerts. They are fewer, and have other names, labels and \

@@ -43,7 +43,8 @@ pub fn take_all(file: &mut Value, own: &mut TranslatedValues) {
     take_templates(file, own);
 }
 
-/// Moves the files of templates into a Secret, as the stack does, and keeps the patterns that can match a file.
+/// Moves the template files into a Secret, as the stack does. A template pattern is kept only if it can match
+/// a file in a mounted folder.
 fn take_templates(file: &mut Value, own: &mut TranslatedValues) {
     const NAME: &str = "alertmanager-templates";
     const PATTERNS: &str = "alertmanager.config.templates";

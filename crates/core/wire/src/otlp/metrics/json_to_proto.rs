@@ -1,5 +1,8 @@
-//! Rewrites export requests with metrics or logs from JSON to protobuf, for agents that forward them unchanged. The conversion is lossless,
-//! even for the fields that [`super::MetricsData`] lacks.
+//! Rewrites export requests with metrics or logs from JSON to protobuf, for agents that forward them
+//! unchanged. The conversion is lossless, even for the fields that [`super::MetricsData`] lacks.
+//!
+//! Static tables of `Field`s describe the OTLP messages. `put_fields` looks up each JSON member in the table
+//! of its message, and writes it with that field's number and type. Unknown members are skipped.
 
 use crate::error::WireError;
 use crate::go_json::Reader;
@@ -201,6 +204,8 @@ fn put_fields(
     fields: &'static [Field],
     depth: usize,
 ) -> Result<(), WireError> {
+    // Only log records and exemplars have a trace ID. In these messages, an invalid value becomes an
+    // attribute instead of an error.
     let attributes = fields.iter().find(|field| matches!(field.0, "attributes" | "filteredAttributes"));
     let has_ids = fields.iter().any(|field| matches!(field.2, TraceId));
     let put = |out: &mut Vec<u8>, reader: &mut Reader<'_>, field, depth| match attributes.filter(|_| has_ids)

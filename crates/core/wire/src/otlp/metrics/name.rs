@@ -1,8 +1,9 @@
 //! Names of translated metrics and labels, by the rules of Prometheus' OTLP translator
 //! (`github.com/prometheus/otlptranslator`).
 //!
-//! Characters other than ASCII letters, digits and `_` (and `:` in names of metrics) become `_`. Unit and type are appended to
-//! names of metrics.
+//! Characters other than ASCII letters, digits and `_` (and `:` in names of metrics) become `_`. Unit and
+//! type are appended to names of metrics. For example, the counter `http.server.sent` with the unit `By`
+//! becomes `http_server_sent_bytes_total`.
 
 use std::borrow::Cow;
 
@@ -107,6 +108,7 @@ pub(super) fn utf8_metric_name(
         add_unit(&mut suffixes, &unit);
         suffixes.extend(type_suffix.text(&unit).map(Cow::Borrowed));
     }
+    // Strip the suffixes that the name already ends with, so that they are not appended twice.
     let stem = suffixes
         .iter()
         .rev()

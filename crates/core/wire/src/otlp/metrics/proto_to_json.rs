@@ -69,6 +69,8 @@ fn is_list(name: &str) -> bool {
     name == "metadata" || name.ends_with('s') && !matches!(name, "flags" | "status")
 }
 
+/// Writes `message` as a JSON object. It is scanned once for each of `fields`, because the values of a
+/// repeated field need not be adjacent. For a field that is not repeated, the last value counts.
 fn put_object(out: &mut Vec<u8>, message: &[u8], fields: &[Field], depth: usize) -> Result<(), WireError> {
     out.push(b'{');
     for Field(name, number, kind) in fields {

@@ -207,6 +207,8 @@ impl<V: SeriesVisitor> Translator<'_, V> {
             exemplars.iter().map(TranslatedExemplar::as_exemplar).collect();
         self.count_and_sum(name, &labels, &point.header, point.count, point.sum)?;
         let name = format!("{name}_bucket");
+        // OTLP counts each bucket separately, while Prometheus buckets are cumulative. The `+Inf` bucket has
+        // the total count.
         let last_bucket = (f64::INFINITY, point.count);
         let mut total = 0u64;
         let buckets = point.explicit_bounds.iter().zip(&point.bucket_counts).map(|(bound, count)| {
@@ -270,8 +272,9 @@ impl<V: SeriesVisitor> Translator<'_, V> {
     fn add_temporality(&self, series: &mut Series<'_>, header: &PointHeader<'_>) {
         if self.is_delta {
             series.is_delta = true;
-            // The start of a long interval is clamped to [`START_AGE_MAX_MS`] before the point. Without a start time, the first delta of a
-            // series would be lost.
+            // `add_start` ignores a start that is more than [`START_AGE_MAX_MS`] before the point, so the
+            // start of a longer interval is moved up to that age. If the start were ignored, the first delta
+            // of a series would be lost.
             let earliest_ms = if header.start_ns > 0 { header.ts_ms() - START_AGE_MAX_MS } else { 0 };
             series.add_start(header.start_ms().max(earliest_ms), header.ts_ms());
         }

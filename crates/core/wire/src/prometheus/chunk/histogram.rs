@@ -1,4 +1,9 @@
 //! Decodes chunks of native histograms. All histograms in a chunk have the same bucket layout.
+//!
+//! A chunk has a header with the number of histograms and a reset hint, then the `Layout`, then the first
+//! histogram in full. Each later histogram stores only changes: the time and integer counts as a delta of
+//! deltas (`Trend`), and the sum and float counts as the XOR with their previous value (`XorState`). Integer
+//! buckets are also relative to the previous bucket of the same histogram, which `Counts::absolute` undoes.
 
 use super::bits::BitReader;
 use super::start_time;
@@ -102,6 +107,8 @@ pub fn decode(
 
 impl Layout {
     fn read(reader: &mut BitReader<'_>) -> Result<Self, WireError> {
+        // One byte encodes the zero threshold: 0 is zero, 255 means that a full float follows, and other
+        // values are powers of two.
         let zero_threshold = match reader.bits(8)? {
             0 => 0.0,
             255 => reader.float()?,
@@ -111,6 +118,7 @@ impl Layout {
         let (positive, negative) = (spans(reader)?, spans(reader)?);
         let mut custom_values = Vec::new();
         if schema == CUSTOM_SCHEMA {
+            // A custom bound is stored as its thousandths plus 1, or as 0 followed by a full float.
             for _ in 0..bounded(reader.number()?)? {
                 custom_values.push(match reader.number()? {
                     0 => reader.float()?,

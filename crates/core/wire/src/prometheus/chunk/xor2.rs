@@ -38,7 +38,13 @@ pub fn decode(data: &[u8]) -> Result<Vec<(i64, f64)>, WireError> {
     Ok(samples)
 }
 
-/// Reads the change of the interval between samples, and the value.
+/// Reads the delta of deltas of the timestamp, and the value. A prefix of up to five one-bits selects the
+/// form:
+///
+/// - 0: same interval and same value.
+/// - 1: same interval, and an XOR-encoded value follows.
+/// - 2, 3 or 4: the interval changes by a number of 13, 20 or 64 bits, and `read_value` reads the value.
+/// - 5: same interval, and a staleness marker.
 fn read_sample(reader: &mut BitReader<'_>, state: &mut XorState) -> Result<(i64, f64), WireError> {
     let width: u32 = match reader.ones(5)? {
         0 => return Ok((0, f64::from_bits(state.bits))),
@@ -57,6 +63,8 @@ fn read_sample(reader: &mut BitReader<'_>, state: &mut XorState) -> Result<(i64,
     Ok((change, read_value(reader, state)?))
 }
 
+/// Reads a value after a prefix of up to three one-bits: 0 repeats the last value, 1 is an XOR within the
+/// previous bit window, 2 is an XOR with a new window, and 3 is a staleness marker.
 fn read_value(reader: &mut BitReader<'_>, state: &mut XorState) -> Result<f64, WireError> {
     match reader.ones(3)? {
         0 => Ok(f64::from_bits(state.bits)),

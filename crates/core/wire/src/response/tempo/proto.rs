@@ -189,6 +189,8 @@ fn put_text(out: &mut Vec<u8>, number: u32, text: &str) {
     put_message(out, number, |out| out.extend_from_slice(text.as_bytes()));
 }
 
+/// Appends a `double` field (wire type 1), unless it has the default value 0.0. `number` must be below 16,
+/// because the key is written as one byte.
 fn put_double(out: &mut Vec<u8>, number: u32, value: f64) {
     if value.to_bits() != 0 {
         out.push((number as u8) << 3 | 1);

@@ -12,7 +12,7 @@ use std::sync::Arc;
 /// Size of all rules of a tenant as JSON.
 pub const TEXT_BYTES: Limit = Limit::fixed(256 << 10);
 
-/// Maximum number of times at which a rule was saved that are remembered.
+/// Maximum number of save times that are remembered for each rule.
 const SAVE_TIMES_MAX: usize = 4;
 
 /// A change of the rules of a tenant.
@@ -100,6 +100,8 @@ impl IngestRuleStore {
         author: &'a str,
         key: &'a HashKey,
     ) -> BoxFuture<'a, Result<Option<Arc<RuleList>>>> {
+        // The closure returns `None` to be run again, `Some(None)` if the version is not `expected`, and
+        // `Some(Some(rules))` on success.
         Box::pin(self.documents.change(tenant.as_str(), move |turn| async move {
             let before = self.load(tenant).await?;
             if expected.is_some_and(|version| version != before.version) {

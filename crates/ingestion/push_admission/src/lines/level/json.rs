@@ -1,9 +1,10 @@
-//! Finds the level of a JSON line: the first string in the text whose key is one of the fields. Nested objects are
-//! searched in the order of the text. Without such a string, a number or a field with another name counts, but only in the outermost
-//! object: `{"player":{"level":50}}` is no error.
+//! Finds the level of a JSON line: the first string value whose key is in `log_level_fields`. Nested objects
+//! are searched in the order of the text. If there is no such string, a numeric level or a field with a
+//! fallback name is used, but only in the outermost object. For example, `{"player":{"level":50}}` does not
+//! get the level `error`.
 //!
-//! Like Loki's parser this one is lenient: it ignores syntax errors after the level, and ends the search at one
-//! before it.
+//! The parser is lenient, like Loki's. A syntax error after the level is ignored, and a syntax error before
+//! the level ends the search.
 
 use crate::lines::level::fields::{LevelFields, RankedLevel};
 use model::log_level::{self, LogLevel};
@@ -81,6 +82,7 @@ impl<'l> Search<'l, '_> {
         }
     }
 
+    /// Considers a field of the outermost object as the fallback level.
     fn note(&mut self, depth: usize, key: &[u8], value: &[u8]) {
         if depth == 1 {
             self.other = RankedLevel::better(self.other, self.fields.level(key, value));

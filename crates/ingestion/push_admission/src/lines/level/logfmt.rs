@@ -2,7 +2,8 @@
 
 use crate::lines::level::fields::{LevelFields, is_separator};
 
-/// The value of the key that comes first in `fields`, whatever its case.
+/// Returns the value of the key in `line` that ranks first in `fields`. Keys are compared without regard to
+/// case.
 pub fn find<'l>(line: &'l [u8], fields: &LevelFields) -> Option<&'l [u8]> {
     let mut best: Option<(usize, &[u8])> = None;
     let mut rest = line;

@@ -19,8 +19,8 @@ pub(super) fn any_form(text: &str, test: impl Fn(&str) -> bool) -> bool {
     false
 }
 
-/// Resolves the escapes of a URL. Returns `None` if `text` has no escape with a `%`. A `+` counts as a space only beside such
-/// an escape.
+/// Resolves the escapes of a URL. Returns `None` if `text` has no percent escape. So a `+` is decoded as a
+/// space only in a text that also has such an escape.
 fn url_unescaped(text: &str) -> Option<String> {
     if !text.contains('%') {
         return None;

@@ -1,4 +1,13 @@
-//! Tests the conditions of a query against a label set from which an aggregation may have removed labels.
+//! Tests the conditions of a query against a label set from which an aggregation may have removed labels. The
+//! result tells which label values the query names, and so which ones must be erased.
+//!
+//! A label that is present must fulfil its condition. The treatment of a missing label depends on the query
+//! (`Naming`):
+//!
+//! - `{app="shop"} | user="7"` is about a subject. It names the value of `user` in `{user="7"}` and in
+//!   `{app="shop", user="7"}`, but nothing in `{app="blog", user="7"}`.
+//! - `{app="shop", env="dev"}` has only source labels, which must all be present. It names nothing in
+//!   `{app="shop"}`.
 
 use super::values::{DELETED, UNRELATED};
 use logql_syntax::ast::{CompareOp, LabelFilter};
@@ -213,6 +222,8 @@ impl LabelCondition {
         self.is_specific && (naming == Naming::Sources || !self.is_source)
     }
 
+    /// Whether this condition tests `label`. A condition on an attribute also tests its prefixed forms, such
+    /// as `span_user` for `user`.
     fn is_about(&self, label: &str) -> bool {
         let label = plain_name(label);
         let prefixes: &[&str] = if self.is_attribute { &ATTRIBUTE_PREFIXES } else { &[] };
@@ -220,6 +231,8 @@ impl LabelCondition {
         bare.chain([label.as_str()]).any(|bare| self.names.iter().any(|name| name == bare))
     }
 
+    /// Like `LabelTest::evaluate`, for one condition. A label whose value is already erased counts as
+    /// missing.
     fn evaluate<'a>(&self, labels: LabelsRef<'a>, naming: Naming) -> Option<Vec<&'a str>> {
         let is_present = |(name, value): &(&str, &str)| *value != DELETED && self.is_about(name);
         let present: Vec<_> = labels.iter().filter(is_present).collect();

@@ -16,6 +16,9 @@ pub(super) fn of_spans(filter: &SpanFilter) -> Vec<DeletionPrefilter> {
         .collect()
 }
 
+/// Returns alternative prefilters for a log pipeline. Every line that the pipeline selects passes at least
+/// one of them. For example, a label filter gives one alternative for a stream label and one for structured
+/// metadata.
 pub(super) fn of_lines(stages: &[Stage]) -> Vec<DeletionPrefilter> {
     let Ok(Pushdown { predicates, label_matchers, fields, .. }) = Pushdown::new(stages) else {
         return vec![DeletionPrefilter::default()];

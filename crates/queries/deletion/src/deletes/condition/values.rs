@@ -107,7 +107,8 @@ impl NamedValues {
         if is_series && !self.series.iter().all(|matcher| matcher.matches_labels(labels)) {
             return Vec::new();
         }
-        // A request with the name of a metric is about that metric alone. Labels without a name may come from any other data.
+        // A request that names a metric is about that metric alone. A label set without a metric name may
+        // come from any other data, so it is left alone.
         let names_metric = self.series.iter().any(|one| one.name == METRIC_NAME && !one.matches(UNRELATED));
         if names_metric && !is_series {
             return Vec::new();

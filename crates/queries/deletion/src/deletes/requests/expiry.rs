@@ -24,6 +24,7 @@ impl DeleteRequests {
     /// Removes the requests of `tenant` from the list if any has expired at `now_ns`.
     pub(super) async fn forget_expired(&self, tenant: &Tenant, now_ns: i64) -> Result<()> {
         if self.of_tenant(tenant)?.requests.iter().any(|parsed| parsed.request.is_expired(now_ns)) {
+            // Every change drops the expired requests, so an empty edit is enough.
             self.change(tenant, |_| Ok(())).await?;
         }
         Ok(())

@@ -43,6 +43,7 @@ pub struct RestoredRequests {
     pub erasures: Vec<Erasure>,
 }
 
+/// Identifies one selection of a request: its ID, signal and query.
 type RequestKey<'a> = (&'a str, Signal, &'a str);
 
 fn key(request: &DeleteRequest) -> RequestKey<'_> {
@@ -94,6 +95,11 @@ impl SavedRequests {
         finishes.into_iter().filter(|(_, finished_ns)| is_before(*finished_ns)).map(|(key, _)| key).collect()
     }
 
+    /// Merges the backup's requests with those that are `present` in the storage. The present requests come
+    /// first in the result, followed by those that only the backup has.
+    ///
+    /// A request is reopened if blocks are restored and the request had not been applied to them, because its
+    /// rows may then come back. A cancelled request is never reopened.
     fn merge(
         &self,
         present: &[DeleteRequest],

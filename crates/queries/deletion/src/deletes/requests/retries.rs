@@ -42,6 +42,7 @@ impl DeleteRequest {
         let is_untouched =
             earlier.finished_ns.is_none() && earlier.deleted_rows == 0 && earlier.received_until_ns.is_none();
         let is_recent = (0..=RETRY_WINDOW_NS).contains(&self.created_ns.saturating_sub(earlier.created_ns));
+        // The ID must have been generated in the current window or in the previous one, counted modulo 4.
         let has_young_id = u32::from_str_radix(&earlier.id, 16)
             .is_ok_and(|id| window(self.created_ns).wrapping_sub(id) & WINDOW_BITS <= 1);
         (self.signal, &self.query, self.start_ns) == (earlier.signal, &earlier.query, earlier.start_ns)

@@ -1,4 +1,9 @@
-//! Top-k of lines: keeps the first lines of all runs, by time or by the labels of `sort by`.
+//! Keeps the first `limit` lines of all runs, ordered by time or by the labels of `sort by`.
+//!
+//! `TopLines::consume_run` takes a run through the pipeline without a lock, and `TopLines::add` merges the
+//! resulting lines into a heap whose top is the last line of the answer. With `distinct`, a map of the first
+//! line for each key replaces the heap. Once enough lines are kept and the order is by time, the timestamp of
+//! the last one lets the readers stop early.
 
 use super::LineReader;
 use crate::run::context::QueryCost;

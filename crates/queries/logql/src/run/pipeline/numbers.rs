@@ -39,8 +39,9 @@ fn exact(number: f64) -> Option<f64> {
     (number < EXACT_NUMBERS_END).then_some(number)
 }
 
-/// Value of a text that has only digits and at most one point between them. The digits and the power of ten are exact floats, so
-/// their quotient is the nearest float, as for any parser.
+/// Parses a decimal number of at most 15 bytes, such as `12.5`, that starts with a digit and has at most one
+/// point. The digits and the power of ten are both exact as floats, so their quotient is the correctly
+/// rounded value that any parser would return.
 pub fn short_decimal(text: &[u8]) -> Option<f64> {
     const BYTES_MAX: usize = 15;
     if !(1..=BYTES_MAX).contains(&text.len()) {

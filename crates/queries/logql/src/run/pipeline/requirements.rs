@@ -63,7 +63,8 @@ fn sample_reduction(
     extractor: Option<&SampleExtractor>,
     grouping: Option<&Grouping>,
 ) -> Option<Reduction> {
-    // A join that searches ids in whole texts still needs no other metadata than these ids.
+    // If the only stage is a join that searches whole texts for IDs, the text is kept, but the metadata can
+    // still be reduced to the labels with these IDs.
     let has_fields =
         projection.body && !matches!(stages, [CompiledStage { operator: Operator::Join(_), .. }]);
     let fields = if has_fields { Some(needed_fields(stages, hints.needed_labels())?) } else { None };
@@ -138,7 +139,8 @@ pub(super) fn parser_hints(
     })
 }
 
-/// Whether a filter between the stages `before` and `after` sees its label as a parser has set it.
+/// Whether a filter between the stages `before` and `after` sees its label with the value that a parser gave
+/// it. This holds if no earlier stage can remove or change the label, and no parser follows the filter.
 fn sees_parsed_value(
     condition: &Condition,
     before: &[CompiledStage<'_>],

@@ -1,4 +1,12 @@
-//! Partial aggregation of one thread: accumulators of the series in some runs, and results of earlier runs.
+//! The partial aggregation of one thread: the accumulators of the series in its current runs, and cached
+//! pipeline results from earlier runs.
+//!
+//! Rows take one of three paths:
+//!
+//! - `add_pane_sums` counts rows that all belong to one series, without running the pipeline on each.
+//! - `add_numbers` handles bodies that are a template plus a number, and needs the pipeline's result only for
+//!   each template.
+//! - `add_texts` runs the pipeline once for each distinct content.
 
 use super::{PipelineError, RangeAggregator};
 use crate::run::memo::{Memo, StreamGroups};
@@ -184,6 +192,8 @@ impl PartialSeries {
             }
             let Some(pane) = pane else { continue };
             let content = rows.content(at);
+            // `results` has one slot for each shared content, which is empty until the pipeline has run on
+            // it. A row whose content is not shared has no slot.
             let result = match results.get_mut(content) {
                 Some(Some(result)) => *result,
                 _ if self.is_over() => break,
@@ -377,6 +387,8 @@ impl PartialSeries {
         if aggregator.drops_empty_labels {
             series_labels = series_labels.as_ref().filtered(|_, value| !value.is_empty());
         }
+        // If labels were removed, look up the series again under its final labels, which other samples may
+        // share.
         if series_labels.bytes().len() < labels.bytes().len() {
             return self.series_position(aggregator, series_labels.as_ref());
         }

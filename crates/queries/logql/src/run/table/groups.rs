@@ -118,6 +118,8 @@ impl LineBatch {
         }
         self.lines.push((self.keys.len(), count));
         self.inputs.extend(layout.summaries.iter().map(|(kind, label)| {
+            // The outer `None` means that the statistic reads no label, and `Some(None)` that this line lacks
+            // the label.
             match (kind, label.as_deref().map(value)) {
                 (_, Some(None)) => Input::Missing,
                 (SummaryKind::Count, _) | (_, None) => Input::Present,

@@ -92,6 +92,7 @@ impl Distribution {
 
     /// The `q` quantile, interpolated as by `quantile_over_time`; NaN without numbers.
     pub fn quantile(&self, q: f64) -> f64 {
+        // A rounded number stands for the middle of its bucket, except that zero stays zero.
         let half = (1u64 << self.dropped_bits) >> 1;
         let middle = |bits: u64| match f64::from_bits(bits << self.dropped_bits) {
             0.0 => 0.0,
@@ -106,7 +107,9 @@ impl Distribution {
     }
 }
 
-/// Hashes of distinct values. Whenever there are too many, about half of them are discarded (adaptive sampling).
+/// Estimates the number of distinct values by adaptive sampling. Only the hashes that end in `zero_bits` zero
+/// bits are kept, and each stands for `2^zero_bits` values. Whenever there are too many, `zero_bits` grows by
+/// one, which discards about half of them.
 #[derive(Clone, Debug, Default)]
 pub struct DistinctValues {
     hashes: HashSet<u64, RandomState>,

@@ -18,6 +18,7 @@ impl Date {
         // The calculation uses years that begin in March, so that the leap day is the last day of its year. 719,468
         // days lie between the first of March of year 0 and 1970.
         let days = (seconds as i64).div_euclid(DAY_SECONDS) + 719_468;
+        // An era is the 400-year cycle of the Gregorian calendar, which has 146,097 days.
         let (era, day_of_era) = (days.div_euclid(146_097), days.rem_euclid(146_097));
         let year_of_era = (day_of_era - day_of_era / 1460 + day_of_era / 36_524 - day_of_era / 146_096) / 365;
         let day_of_year = day_of_era - (365 * year_of_era + year_of_era / 4 - year_of_era / 100);
@@ -50,6 +51,7 @@ impl Date {
 
 /// Day of the week of a time in Unix seconds; Sunday is 0.
 pub fn day_of_week(seconds: f64) -> i64 {
+    // 1 January 1970 was a Thursday, which is day 4.
     ((seconds as i64).div_euclid(DAY_SECONDS) + 4).rem_euclid(7)
 }
 

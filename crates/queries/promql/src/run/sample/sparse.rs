@@ -6,8 +6,8 @@
 use model::SparseTime;
 use model::segment::{SPACING_MIN_NS, Segment};
 
-/// Points on the line in each window. `rate` extrapolates to the ends of a window by the average distance of samples. With fewer
-/// points, the samples around a reset would change that distance.
+/// Number of interpolated points in each window. `rate` extrapolates to the ends of a window by the average
+/// distance between samples. With fewer points, the samples around a reset would change that distance.
 const POINTS_PER_WINDOW: i64 = 20;
 
 /// Linear interpolation between the samples of a period that was downsampled without segments.
@@ -29,7 +29,9 @@ impl LegacyLine {
         ts_ns <= self.time.until_ns
     }
 
-    /// The points between two neighbouring samples. There are none in a gap of the series.
+    /// Returns the segment of interpolated points between two neighbouring samples. Returns `None` if they
+    /// are too close to need points, lie after the downsampled period, or are more than two intervals apart,
+    /// which counts as a gap in the series.
     pub fn segment(&self, start_ns: i64, end_ns: i64, may_be_counter: bool) -> Option<Segment> {
         let (length_ns, interval_ns) = (end_ns.checked_sub(start_ns)?, self.time.interval_ns);
         let count = ((length_ns - 1) / self.spacing_ns).min(i64::from(u32::MAX / 2)) as u32;

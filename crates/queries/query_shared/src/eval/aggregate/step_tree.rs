@@ -1,4 +1,10 @@
-//! A segment tree over the steps of a query. It adds a value to any number of consecutive steps in logarithmic time.
+//! A segment tree over the steps of a query. It adds a value to any number of consecutive steps in
+//! logarithmic time.
+//!
+//! `add` merges the value into the fewest nodes that exactly cover the steps. With 8 steps, `1..6` is covered
+//! by the nodes for `1..2`, `2..4` and `4..6`. `drain` then walks down from the root and merges the nodes on
+//! each path. It stops where nothing is stored further down, because all steps below that node have the same
+//! aggregate.
 
 use crate::eval::partial_aggregate::PartialAggregate;
 use crate::eval::sliding_window::merge_into;
@@ -22,6 +28,8 @@ impl StepTree {
     pub fn add(&mut self, steps: Range<u32>, aggregate: &PartialAggregate) {
         let leaves = self.is_divided.len();
         let (mut low, mut high) = (leaves + steps.start as usize, leaves + steps.end as usize);
+        // Climb one level per round. A right child at the start of `low..high`, or a left child at its end,
+        // has a parent that extends beyond the range, so it takes the aggregate itself.
         while low < high {
             if low % 2 == 1 {
                 self.add_to_node(low, aggregate);
@@ -36,6 +44,7 @@ impl StepTree {
     #[inline]
     fn add_to_node(&mut self, mut node: usize, aggregate: &PartialAggregate) {
         merge_into(&mut self.nodes[node], aggregate);
+        // Mark the ancestors as divided, up to the first one that is marked already.
         while node > 1 && !std::mem::replace(&mut self.is_divided[node / 2], true) {
             node /= 2;
         }

@@ -181,6 +181,7 @@ pub(super) async fn accumulate(
     let rounding = (may_round && aggregate.has_quantiles()).then(|| QuantileRounding::new(&fetcher.budget));
     let memory = rounding.as_ref().map_or(&fetcher.budget, QuantileRounding::memory);
     let (aggregate, mut collector) = (Arc::new(aggregate), Collector::new(memory, accumulators_max)?);
+    // The loop makes one pass over the spans, and a second one if the first exceeds `series_max`.
     loop {
         let totals = Totals {
             collector,

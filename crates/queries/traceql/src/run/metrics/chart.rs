@@ -34,7 +34,7 @@ pub(super) fn keep_greatest(series: &mut Vec<Series>, count: usize) {
 /// Removes the labels of missing attributes from the series of `expr`. Grafana names a series by its labels, so a series with no labels
 /// left gets the first `by(…)` field with the value `nil`. Without grouping, it gets the name of the expression.
 pub(super) fn relabel(series: &mut [Series], expr: &MetricsExpr) {
-    // Here `nil` marks the totals of an attribute.
+    // The series of `compare()` keep their labels, because there `nil` marks the total of an attribute.
     if expr.is_compare() {
         return;
     }

@@ -47,7 +47,8 @@ pub(super) struct CompareAggregate {
     kind: AccumulatorKind,
 }
 
-/// Series that a label set belongs to.
+/// Identifies the series that compete for the most frequent values: one attribute, in either the selection or
+/// the baseline.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 struct AttributeKey {
     is_selection: bool,
@@ -102,6 +103,8 @@ impl CompareAggregate {
         self.compare.window_ns.is_none_or(is_in_window) && trace.value(selection, at) == Value::Bool(true)
     }
 
+    /// Counts the span at `at` in two series for each of its attributes: the series of the value, and the
+    /// total.
     fn add(&self, trace: &Trace<'_>, at: usize, out: &mut PartialSeries) {
         let span = trace.spans()[at];
         let Some(pane) = self.windows.pane(span.span.start_ns()) else { return };
@@ -177,7 +180,8 @@ impl CompareAggregate {
         }))
     }
 
-    /// Series of the result: for each attribute and group the most frequent values, and the totals.
+    /// Returns the result series: the most frequent values of each attribute, separately for the selection
+    /// and the baseline, and all totals.
     pub fn series(&self, series: Vec<(Labels, Accumulator)>) -> Vec<StepSeries> {
         let function = WindowFunction::new(RangeOp::CountOverTime, None, self.windows.range_ns());
         let mut by_attribute: HashMap<AttributeKey, Vec<(f64, StepSeries)>> = HashMap::new();

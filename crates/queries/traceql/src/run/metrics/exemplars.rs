@@ -18,7 +18,9 @@ pub(super) struct Exemplars {
     /// Length of a part, positive.
     part_ns: i64,
     by_part: Vec<Option<SpanExemplar>>,
-    /// A time range in which no span can become an exemplar. Spans arrive in time order, so this check rejects most of them.
+    /// A time range in which no span can become an exemplar: from just after the exemplar of the most
+    /// recently offered part to the end of that part. Spans arrive in time order, so this check rejects most
+    /// of them.
     taken_ns: Range<i64>,
 }
 
@@ -37,7 +39,7 @@ impl Exemplars {
         !self.taken_ns.contains(&start_ns)
     }
 
-    /// Returns the first position in `starts_ns`, which ascends, whose span may become an exemplar.
+    /// Returns the position of the first span that may become an exemplar. `starts_ns` must be ascending.
     pub fn first_wanted(&self, starts_ns: &[i64]) -> Option<usize> {
         if self.wants(*starts_ns.first()?) {
             return Some(0);

@@ -64,7 +64,8 @@ fn is_total(series: &StepSeries) -> bool {
     series.labels.is_empty()
 }
 
-/// Repeats the total in `series` for each group of `others` that `series` does not have, so that it is compared with each of them.
+/// If `series` contains a total (a series without labels), adds a copy of it for each label set that only
+/// `others` has. The operator then combines each of these groups with the total.
 fn repeat_total(series: &mut Vec<StepSeries>, others: &[StepSeries]) {
     let Some(total) = series.iter().find(|one| is_total(one)).cloned() else { return };
     let known: HashSet<Labels> = series.iter().map(|one| one.labels.clone()).collect();

@@ -1,4 +1,8 @@
 //! The series that one job accumulates from its spans, before they are merged with those of other jobs.
+//!
+//! Building labels for every span would be slow, so a series is identified by its *number*, an index into
+//! `PartialSeries::series`. Callers get the number from a cache (`number`, `number_list`, `number_of_origin`
+//! or `numbers_of_attribute`) and pass it to `update` or `add_count`. Labels are built only for new series.
 
 use super::exemplars::Exemplars;
 use crate::run::pipeline::{GroupKey, OriginSpan, Value};
@@ -72,7 +76,8 @@ pub(super) struct SeriesPart {
 struct AttributeNumbers {
     /// Series of all spans with the attribute.
     total: u32,
-    /// Series of each stored text. Nearly all attributes have one type.
+    /// For each attribute type, the series number of each stored value. Nearly all attributes have only one
+    /// type.
     values: Vec<(TextType, HashMap<String, u32>)>,
 }
 

@@ -1,14 +1,15 @@
 //! Bounds the memory of quantiles.
 //!
-//! An exact quantile needs every distinct value, and nearly all durations differ. While the values so far take too much memory,
-//! further ones are rounded. A window then gains at most 128 distinct values for each power of two, however many spans it has.
+//! An exact quantile needs every distinct value, and nearly all durations differ. Once the collected values
+//! take too much memory, further values are rounded. A window then gains at most 128 distinct values for each
+//! power of two, however many spans it has.
 
 use base::ByteBudget;
 use base::budget::Refusal;
 use query_shared::eval::accumulator::{Accumulator, PaneValueCounts};
 
-/// Exact values may take the memory of the query divided by this. The rest is for rounded ones, for spans, and for the copy that
-/// the evaluation of a series needs.
+/// Exact values may use one third of the query's memory. The rest is for rounded values, for spans, and for
+/// the copy that is made when a series is evaluated.
 const MEMORY_DIVISOR: u64 = 3;
 
 /// Low bits that a value loses. Seven bits of its fraction remain, so it changes by less than 0.4 %.

@@ -16,6 +16,7 @@ pub fn is_true(trace: &Trace<'_>, expr: &FieldExpr, at: usize) -> bool {
 
 /// Evaluates `expr` for the span at `at`.
 pub fn value<'q>(trace: &'q Trace<'_>, expr: &'q FieldExpr, at: usize) -> Value<'q> {
+    // A test on an event or link field is true if any event or link passes it.
     if let Some(test) = FieldTest::of(expr).filter(|test| Items::of(test.field).is_some()) {
         let test = test.for_span(trace, at);
         return Value::Bool(field::values(trace, test.field, at).any(|(_, value)| test.passes(value)));

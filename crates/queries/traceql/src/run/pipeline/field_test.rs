@@ -47,6 +47,8 @@ impl<'q> FieldTest<'q> {
         }
     }
 
+    /// Creates the test `own op other` if `own` is a field. `other` must be a literal, unless the field
+    /// belongs to events or links. Of the comparisons with `nil`, only `!= nil` is a test.
     fn comparison(own: &'q FieldExpr, op: Comparison, other: &'q FieldExpr) -> Option<Self> {
         let FieldExpr::Field(field) = own else { return None };
         let compare = Form::Compare { own, op, other };

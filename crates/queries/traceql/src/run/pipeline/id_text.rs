@@ -18,8 +18,8 @@ pub fn comparable<'a>(value: Value<'a>, other: &FieldExpr) -> Value<'a> {
     }
 }
 
-/// Prepares the `value` of `expr` for a regular expression: a trace id becomes an array of both of its forms, so that a
-/// match of one suffices.
+/// Prepares the `value` of `expr` for a regular expression. A trace id with leading zeros becomes an array of
+/// its forms with and without these zeros, so that the expression may match either form.
 pub fn matchable<'a>(value: Value<'a>, expr: &FieldExpr) -> Value<'a> {
     if id_digits(expr) != Some(TRACE_ID_DIGITS) {
         return value;

@@ -61,6 +61,7 @@ pub fn matches(regex_match: &Match, value: &Value<'_>) -> bool {
 /// durations.
 pub fn compute<'a>(op: Arithmetic, left: &Value<'_>, right: &Value<'_>) -> Value<'a> {
     let (Some(x), Some(y)) = (left.as_f64(), right.as_f64()) else { return Value::Nil };
+    // The constructor for the result of integer arithmetic; `None` if the result is computed as a float.
     let integer_result: Option<fn(i64) -> Value<'a>> = match (left, right) {
         (Value::Int(_), Value::Int(_)) => Some(Value::Int),
         (Value::Duration(_), Value::Duration(_)) if op == Arithmetic::Mul => None,

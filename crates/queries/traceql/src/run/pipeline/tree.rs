@@ -18,7 +18,11 @@ pub struct Tree {
     nested_sets: Vec<NestedSet>,
 }
 
-/// A span's numbers in the nested set model. All are 0 if the span is not connected to a true root (a span without a parent id).
+/// A span's numbers in the nested set model. A depth-first walk counts up from 1, and assigns `left` when it
+/// enters a span and `right` when it leaves: a root with two children gets (1, 6), and the children (2, 3)
+/// and (4, 5).
+///
+/// All numbers are 0 if the span is not connected to a true root (a span without a parent id).
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct NestedSet {
     pub left: i64,
@@ -69,8 +73,8 @@ impl Tree {
         for orphan in orphans {
             self.visit_subtree(orphan, &mut children, &mut visited, None);
         }
-        // The remaining spans are on cycles or below them. Of each cycle, the span with the smallest id becomes a root,
-        // so that the result does not depend on the order of the spans.
+        // The remaining spans are on cycles or below them. The unvisited span with the smallest id becomes a
+        // root, until all are visited. Going by id makes the result independent of the order of the spans.
         let mut cyclic: Vec<usize> = (0..self.parents.len()).filter(|at| !visited[*at]).collect();
         cyclic.sort_by_key(|at| ids[*at]);
         for at in cyclic {
@@ -107,6 +111,7 @@ impl Tree {
                     assign_next(&mut self.nested_sets[at].right);
                     path.pop();
                 }
+                // The child was visited already, because it is the root at which a cycle was broken.
                 None => {}
             }
         }
@@ -143,7 +148,7 @@ impl Tree {
     /// Marks the descendants of marked spans, up to `levels` below them.
     pub fn descendants_of(&self, marks: &[bool], levels: usize) -> Vec<bool> {
         let mut descendants = vec![false; marks.len()];
-        // For each span the number of levels below it that are marked.
+        // For each span, how many levels of its descendants must be marked.
         let mut levels_below = vec![0; marks.len()];
         for &at in &self.order {
             let from_parent: usize = self.parents[at].map_or(0, |parent| levels_below[parent]);
@@ -167,7 +172,7 @@ impl Tree {
     /// Marks the ancestors of marked spans, up to `levels` above them.
     pub fn ancestors_of(&self, marks: &[bool], levels: usize) -> Vec<bool> {
         let mut ancestors = vec![false; marks.len()];
-        // For each span the number of levels above it that are marked.
+        // For each span, how many levels of its ancestors must be marked because of a marked descendant.
         let mut levels_above = vec![0; marks.len()];
         for &at in self.order.iter().rev() {
             let own: usize = if marks[at] { levels } else { levels_above[at] };

@@ -10,7 +10,7 @@ use query::shared::syntax::concrete::{Kind, Node};
 pub fn of(text: &str, language: Language) -> Option<String> {
     let mut inputs: indexmap::IndexSet<_> =
         first_inputs(&syntax_tree(text, language).ok()?, text).into_iter().collect();
-    // Any target of any job has `up`, so it would hide that the other inputs are missing.
+    // Every scrape target has an `up` series, so `up` would hide that the other inputs are missing.
     if inputs.len() > 1 {
         inputs.shift_remove("up");
     }

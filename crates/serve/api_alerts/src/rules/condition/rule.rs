@@ -1,5 +1,13 @@
-//! Splits a rule's expression into its parts. PromQL and LogQL compare only values that exist, so the expression itself must define what
-//! happens when there is no data.
+//! Splits a rule's expression into its parts. PromQL and LogQL compare only values that exist, so the
+//! expression itself must define what happens when there is no data.
+//!
+//! The *plain* expression is the rule without such handling, for example `sum(queue_length) > 5`.
+//! `find_comparison` splits it into the values `sum(queue_length)` and the comparison `> 5`.
+//! `firing_without_data` rewrites it to `(vector(0) unless on () sum(queue_length)) or sum(queue_length) >
+//! 5`.
+//!
+//! `SplitRule::parse` reverses that rewrite. It guesses plain expressions (`possible_plain_texts`), rewrites
+//! each, and accepts the first one that gives the original text.
 
 use super::tree::{COMPARISONS, Node};
 use super::{inputs, page_query};
@@ -59,6 +67,7 @@ fn find_comparison(mut node: &Node) -> Option<MainComparison<'_>> {
     })
 }
 
+/// Returns the operator that gives the same result for swapped operands.
 fn mirrored(operator: &'static str) -> &'static str {
     match operator {
         ">" => "<",
@@ -117,6 +126,8 @@ impl SplitRule {
                 .into();
         }
         let Some(MainComparison { values, .. }) = find_comparison(&self.root) else { return Vec::new() };
+        // The rewrite turns the values `v` into `(v or …)` with one or two `or` operators, so go one and two
+        // levels down the left operands.
         let firsts = std::iter::successors(Some(values), |node| Some(&node.operation(&["or"])?.left));
         firsts.skip(1).take(2).map(|first| self.replaced(&values.place, self.text_of(first))).collect()
     }
@@ -155,6 +166,9 @@ impl SplitRule {
             );
         };
         let (values, rule) = (self.text_of(node), self.text_of(&self.root));
+        // `zeros` has a 0 for each series seen within `MEMORY`, or a single 0 if there was none. If the
+        // condition holds for 0, the zeros are added to the compared values. Otherwise they form a separate
+        // `or` branch that fires for missing series.
         let zeros = format!("last_over_time(({values}){MEMORY}) * 0 or on () vector(0)");
         Some(match (self.fires_by_itself(), node.quantity.is_grouped) {
             (true, true) => self.replaced(&node.place, &format!("({values} or {zeros})")),

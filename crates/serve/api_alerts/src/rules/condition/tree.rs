@@ -14,7 +14,7 @@ pub const COMPARISONS: [&str; 6] = [">", ">=", "<", "<=", "==", "!="];
 const SET_OPERATORS: [&str; 3] = ["and", "unless", "or"];
 
 pub struct Node {
-    /// The bytes of the text, including parentheses.
+    /// Byte range of the node in the expression's text, including its parentheses.
     pub place: Range<usize>,
     pub quantity: Quantity,
     /// `None` unless the node is a comparison or a set operation.
@@ -57,7 +57,8 @@ impl Node {
     }
 }
 
-/// The label `le` does not count, because a quantile removes it.
+/// Whether `grouping` can give several series. The label `le` does not count, because `histogram_quantile`
+/// removes it.
 fn has_groups(grouping: &metrics::Grouping) -> bool {
     grouping.without || grouping.labels.iter().any(|label| label != "le")
 }

@@ -140,6 +140,7 @@ impl TailSession {
         match event {
             None => Err(Error::unavailable("all ingesters closed the connection")),
             Some(FollowEvent::Missed(batches)) => {
+                // A count of 0 stands for an interruption, in which the number of missed batches is unknown.
                 self.warn(if batches == 0 { GAP_WARNING } else { OVERFLOW_WARNING });
                 Ok(())
             }

@@ -77,6 +77,7 @@ where
         Step::Last(last) => return answer_response(encode(last, message_bytes_max)),
         Step::Early(first) => encode(Ok(first), message_bytes_max),
     };
+    // An answer without trailers is an error, which ends the call.
     if first.trailers.is_none() {
         return answer_response(first);
     }

@@ -52,6 +52,7 @@ impl Page {
     pub fn next_chunk(&mut self, table: &Table) -> Option<String> {
         let (last_name, last_key) = self.last.take()?;
         for (name, family) in table.families.range::<String, _>((Included(&last_name), Unbounded)) {
+            // Resumes after the last series of the previous chunk, which already has that family's header.
             let start = if *name == last_name { Excluded(&last_key) } else { Unbounded };
             if start == Unbounded && !family.series.is_empty() {
                 self.put_header(name, family);
@@ -86,6 +87,8 @@ impl Page {
         self.out.extend(["\n# TYPE ", name, " ", kind, "\n"]);
     }
 
+    /// Writes the lines of one series: one for a plain value, or for a histogram or summary one for each
+    /// bucket or quantile, followed by `_sum` and `_count`.
     fn put_point(&mut self, name: &str, kind: MetricType, labels: &str, point: &Point) {
         let (suffix, label, last) = match kind {
             MetricType::Histogram => ("_bucket", "le", Some((f64::INFINITY, point.count as f64))),
@@ -96,6 +99,7 @@ impl Page {
                 return self.end_line(point, point.exemplars.last().filter(|_| kind == MetricType::Counter));
             }
         };
+        // The previous bucket's bound. A bucket shows the last exemplar whose value lies within it.
         let mut below = f64::NEG_INFINITY;
         for (level, value) in point.levels.iter().copied().chain(last) {
             self.out.extend([

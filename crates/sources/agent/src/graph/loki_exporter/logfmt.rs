@@ -1,4 +1,4 @@
-//! The line of a log record with the hint `loki.format: logfmt`.
+//! Formats a log record that has the hint `loki.format: logfmt` as a logfmt line.
 
 use super::{Parts, quoted, string};
 use wire::otlp::value::{AnyValue, KeyValue};

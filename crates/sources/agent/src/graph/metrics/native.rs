@@ -63,6 +63,8 @@ pub fn metrics(rows: &[&SeriesRow], options: MetricOptions) -> Vec<Record<'stati
 fn dense(buckets: &Buckets) -> Option<(i64, Vec<u64>)> {
     let (mut counts, mut left) = (Vec::new(), buckets.counts.iter());
     let mut first = 0;
+    // The first span's distance is the index of its first bucket. A later span's is the gap after the
+    // previous span.
     for (at, (distance, length)) in buckets.spans.iter().enumerate() {
         if at == 0 {
             first = i64::from(*distance);
@@ -78,6 +80,8 @@ fn dense(buckets: &Buckets) -> Option<(i64, Vec<u64>)> {
     Some((first, counts))
 }
 
+/// Fills an exponential histogram point: count (field 4), sum (5), scale (6), zero count (7), positive and
+/// negative buckets (8 and 9) and zero threshold (14). Returns `None` if there are too many buckets.
 fn set_exponential(point: &mut Record<'static>, histogram: &Histogram) -> Option<()> {
     for (number, buckets) in [(8, &histogram.positive), (9, &histogram.negative)] {
         let (first, counts) = dense(buckets)?;
@@ -99,6 +103,8 @@ fn set_exponential(point: &mut Record<'static>, histogram: &Histogram) -> Option
     Some(())
 }
 
+/// Fills a histogram point with explicit bounds: count (field 4), sum (5), bucket counts (6) and bounds (7).
+/// Returns `None` if there are too many buckets, or a bucket lies outside the bounds.
 fn set_custom(point: &mut Record<'static>, histogram: &Histogram) -> Option<()> {
     let (first, found) = dense(&histogram.positive)?;
     let mut counts = vec![0; histogram.custom_values.len() + 1];

@@ -1,4 +1,9 @@
 //! Converts OTLP metrics to Prometheus series as the Collector's remote write exporter and Alloy do.
+//!
+//! These exporters name metrics and labels differently from the server, whose `to_series` is reused for the
+//! samples. `translate_metric` computes the real name and labels, replaces them with placeholders, and calls
+//! `to_series`. `Renamer` then restores them in each resulting series: for a histogram `latency`, the series
+//! `p_bucket{p="0"}` becomes `latency_bucket` with the labels of point 0.
 
 use super::{Rows, SeriesRow};
 use crate::client::naming::{self, CommonLabels, Conventions, LabelMap, Naming};

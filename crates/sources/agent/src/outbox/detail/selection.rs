@@ -1,4 +1,4 @@
-//! The lines and spans that a request of a server asks for.
+//! Selects the log lines and spans that match a server's request for detail.
 
 use super::Portion;
 use super::summary::tenant_of;

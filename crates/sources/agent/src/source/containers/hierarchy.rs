@@ -22,7 +22,7 @@ pub struct Cgroup {
     pub kind: CgroupKind,
 }
 
-/// The content of a cgroup.
+/// The kind of workload that a cgroup contains.
 #[derive(Debug, PartialEq)]
 pub enum CgroupKind {
     /// A pod, with the ids of its containers.
@@ -88,7 +88,8 @@ pub fn container_id(name: &str) -> Option<&str> {
         .then_some(id)
 }
 
-/// The UID in a name such as `podUID` or `kubepods-burstable-podUID.slice`, in which systemd has `_` for `-`.
+/// Extracts the UID from a name such as `podUID` or `kubepods-burstable-podUID.slice`. In the second form,
+/// systemd has replaced each `-` of the UID with `_`.
 fn pod_uid(name: &str) -> Option<String> {
     let (before, uid) = name.trim_end_matches(".slice").rsplit_once("pod")?;
     // A static pod has a hash of 32 hex digits instead of a UID.

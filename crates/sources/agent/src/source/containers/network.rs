@@ -1,4 +1,5 @@
-//! Traffic of pods and containers. Cgroups do not count it; the network namespace of one of their processes does.
+//! Reads the network traffic of pods and containers. Cgroups do not count traffic, so it is read from
+//! `/proc/PID/net/dev` of one of their processes.
 
 use super::hierarchy::{Cgroup, CgroupKind, container_id};
 use crate::source::kernel::{KernelPaths, numbered, numbers, text};
@@ -25,7 +26,7 @@ const INNER_DEVICES: [&str; 5] = ["veth", "docker", "nerdctl", "cali", "lxc"];
 /// Reads the traffic of cgroups.
 #[derive(Default)]
 pub struct NetworkReader {
-    /// The folder in `/proc` of a process, by the id of its container.
+    /// Maps a container id to the `/proc/PID` folder of one of its processes.
     processes: HashMap<String, PathBuf>,
 }
 

@@ -1,4 +1,4 @@
-//! The files of a cgroup as metrics of cAdvisor.
+//! Converts the files of a cgroup (v1 or v2) to metrics with cAdvisor's names.
 
 use super::hierarchy::Hierarchy;
 use crate::source::kernel::{KernelPaths, TICKS_PER_SECOND, field, number, numbers, pressure_seconds, text};
@@ -184,7 +184,7 @@ fn memory_v2(samples: &mut Samples, folder: &Path, machine: Option<&KernelPaths>
     samples.add("container_spec_memory_reservation_limit_bytes", &[], limit(&folder.join("memory.min")));
 }
 
-/// Lines such as `8:0 Read 4096`.
+/// Adds the disk metrics of cgroup v1, from lines such as `8:0 Read 4096`.
 fn disks_v1(samples: &mut Samples, folder: &Path, disks: &DiskNames) {
     let mut tables = BTreeMap::new();
     for (name, _, file, operation) in DISK_STATISTICS {
@@ -201,7 +201,7 @@ fn disks_v1(samples: &mut Samples, folder: &Path, disks: &DiskNames) {
     }
 }
 
-/// Lines such as `8:0 rbytes=4096 wbytes=0 rios=1 wios=0`.
+/// Adds the disk metrics of cgroup v2, from lines such as `8:0 rbytes=4096 wbytes=0 rios=1 wios=0`.
 fn disks_v2(samples: &mut Samples, folder: &Path, disks: &DiskNames) {
     for (disk, rest) in text(folder.join("io.stat")).lines().filter_map(|line| line.split_once(' ')) {
         let Some(device) = disks.get(disk) else { continue };

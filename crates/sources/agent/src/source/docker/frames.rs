@@ -52,6 +52,7 @@ impl Decoder {
         }
         self.rest.extend_from_slice(bytes);
         let mut unread = self.rest.as_slice();
+        // `kind` is 1 for stdout, 2 for stderr, and 3 for an error of the daemon.
         while let Some((&[kind, _, _, _, length @ ..], after)) = unread.split_first_chunk::<HEADER_BYTES>() {
             let length = u32::from_be_bytes(length) as usize;
             if kind > 3 || length > FRAME_BYTES_MAX {
@@ -101,6 +102,7 @@ impl Lines {
         // Each further part of a long line repeats the time.
         let part = (!self.rest.is_empty()).then(|| split_time(message)).flatten();
         self.push(part.map_or(message, |(_, text)| text), sink);
+        // Only a message of the full size can be continued by the next one.
         if message.len() < PART_BYTES {
             self.emit(self.rest.len(), sink);
         }
@@ -113,6 +115,7 @@ impl Lines {
             bytes = others.get(1..).unwrap_or_default();
             self.rest.extend_from_slice(part);
             while self.rest.len() > LINE_BYTES_MAX {
+                // Cuts at a UTF-8 character boundary. Continuation bytes have the form 0b10xxxxxx.
                 let begins_character = |at: &usize| self.rest[*at] & 0xc0 != 0x80;
                 let cut = (LINE_BYTES_MAX - 3..=LINE_BYTES_MAX).rfind(begins_character);
                 self.split_lines += u64::from(!self.is_continued);
@@ -124,6 +127,8 @@ impl Lines {
         }
     }
 
+    /// Removes the first `length` bytes from `rest`, and passes them to `sink` as a line without its
+    /// timestamp.
     fn emit(&mut self, length: usize, sink: Sink<'_>) {
         let mut text = &self.rest[..length];
         if !self.is_continued

@@ -272,6 +272,8 @@ impl Containers {
         own.map(|(folder, container)| self.labels(&folder, container)).collect()
     }
 
+    /// Whether the container in `folder` is read over the Docker API: a daemon is configured, and the
+    /// container's log driver is neither `json-file` nor `none`.
     fn is_in_daemon(&self, folder: &Path) -> bool {
         let is_other = |driver: String| !["", "json-file", "none"].contains(&driver.as_str());
         self.has_daemon && host_setting(folder, "/LogConfig/Type").is_some_and(is_other)
@@ -319,6 +321,8 @@ pub fn streams_of(labels: LabelsBuilder) -> Vec<(Option<&'static str>, LabelsBui
 /// Labels of the lines of a file.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct FileLabels {
+    /// Either one entry for each stream (`stdout`, `stderr`) that the rules keep, or entries with `None`, one
+    /// for each target, that apply to all lines.
     by_stream: Vec<(Option<&'static str>, Labels)>,
     /// Whether the pod's labels have yet to arrive from the API server. Until then the file is held open but
     /// not read, so that its lines survive the pod's deletion.

@@ -17,7 +17,8 @@ const RESERVE_MAX: u64 = 4096;
 /// descriptor.
 const IDLE_WAIT: Duration = Duration::from_secs(60);
 
-/// The system always assigns the lowest free descriptor. Its number therefore tells how many are in use by all jobs and connections.
+/// Detects that file descriptors are running out. The system always assigns the lowest free descriptor, so
+/// the number of a newly opened file shows how many all jobs and connections are using.
 pub struct DescriptorLimit {
     /// The highest descriptor that a log may keep.
     pub number_max: u64,

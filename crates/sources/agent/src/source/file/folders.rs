@@ -39,6 +39,7 @@ impl SearchedFolders {
             };
             let excluded =
                 group.labels.0.get(PATH_EXCLUDE).map(|text| alternatives(text)).unwrap_or_default();
+            // A pattern that ends in `/**/*` excludes a whole tree, whose folders need no watch.
             let trees = excluded.iter().filter_map(|pattern| pattern.strip_suffix("/**/*"));
             folders.add_pattern(pattern, &trees.flat_map(glob::Pattern::new).collect::<Vec<_>>());
         }
@@ -114,7 +115,8 @@ impl NamedFolder {
     }
 }
 
-/// The folder above the first wildcard of `pattern`, or above a file.
+/// Returns the folder above the first wildcard of `pattern`. Without a wildcard, returns the path itself if
+/// it is a folder, and otherwise its parent.
 pub fn folder_of(pattern: &str) -> PathBuf {
     let path = Path::new(pattern);
     if path.is_dir() {

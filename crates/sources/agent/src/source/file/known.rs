@@ -13,7 +13,9 @@ pub struct KnownPositions {
     by_log: HashMap<PathBuf, BTreeMap<FileId, FilePosition>>,
     /// The logs that have a position for each file.
     logs_of_file: BTreeSet<(FileId, PathBuf)>,
-    /// For each log, the position keys of other logs that may have the same files.
+    /// Index for `of_family`. An entry `(log, file, other)` says that the position of `file`, stored under
+    /// the path `other`, may also belong to `log`. For example, a position under `app.log.1` is related to
+    /// `app.log`.
     related: BTreeSet<(PathBuf, FileId, PathBuf)>,
 }
 

@@ -1,4 +1,4 @@
-//! Positions that other agents have left.
+//! Looks up the read positions that Promtail, Alloy or the Collector have left behind.
 
 use super::names;
 use super::position::FilePosition;

@@ -74,7 +74,8 @@ impl FileFollower {
     }
 }
 
-/// Updates the labels of a waiting log whose file is removed. Returns whether the rules keep it.
+/// Updates the labels of a log whose file was removed while it waited for its pod's labels. Returns `false`
+/// if the relabelling rules drop the log.
 fn label_removed(targets: &Targets, path: &Path, log: &mut Log) -> bool {
     match targets.relabel_removed(path) {
         RemovedFile::Dropped => return false,

@@ -1,4 +1,5 @@
-//! Gives equal lines of a log distinct timestamps, across its files and across restarts.
+//! Gives equal lines of a log distinct timestamps, across its files and across restarts. Otherwise the server
+//! would drop repeated lines with the same timestamp as duplicates.
 
 use super::COPY_STEP;
 use crate::entry::{Entry, SourceId};
@@ -13,7 +14,7 @@ use std::collections::HashMap;
 pub struct LogSpacer {
     /// The state that was carried over from the previous file or the previous process.
     resumed: Option<SpacingMark>,
-    /// Spacers by the copy of the log and by the route of its lines.
+    /// One spacer for each combination of a target's copy of the log and the route of its lines.
     spacers: HashMap<(SourceId, RouteKey), DuplicateSpacer>,
 }
 

@@ -44,7 +44,8 @@ pub struct LeftOutFiles {
 }
 
 impl FileFollower {
-    /// Lists the files that are left out in the status, except those that are read or were read under another name.
+    /// Updates the status's list of unread files. Files that are open, or were read to their end under
+    /// another name, are omitted.
     pub(super) fn list_unread(&mut self) {
         if !std::mem::take(&mut self.left_out.is_stale) {
             return;

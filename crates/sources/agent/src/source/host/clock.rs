@@ -20,7 +20,7 @@ pub fn time(samples: &mut Samples, host: &Host) {
     }
 }
 
-/// How well the clock follows a time server.
+/// Adds the `node_timex_*` metrics, which show how well the clock follows a time server.
 pub fn synchronization(samples: &mut Samples, _: &Host) {
     let Some(clock) = base::platform::clock_synchronization() else { return };
     for (name, value) in [

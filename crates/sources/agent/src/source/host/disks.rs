@@ -1,4 +1,4 @@
-//! Metrics about disks and arrays of them.
+//! Metrics about disks and software RAID arrays.
 
 use super::{Host, Samples};
 use crate::source::kernel::{entries, number, word};
@@ -44,7 +44,7 @@ pub fn statistics(samples: &mut Samples, host: &Host) {
     }
 }
 
-/// Arrays of the kernel's RAID.
+/// Adds the metrics of Linux software RAID (md) arrays.
 pub fn arrays(samples: &mut Samples, host: &Host) {
     for (device, block) in entries(host.paths.sys.join("block")) {
         let folder = block.join("md");

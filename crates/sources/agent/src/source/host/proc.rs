@@ -119,6 +119,7 @@ pub fn processes(samples: &mut Samples, host: &Host) {
         let Some((_, rest)) = stat.rsplit_once(") ") else { continue };
         let mut words = rest.split(' ');
         *states.entry(words.next().unwrap_or_default().to_owned()).or_default() += 1.0;
+        // The number of threads is field 20 of the file. The state, which was just consumed, is field 3.
         threads += words.nth(16).and_then(|word| word.parse().ok()).unwrap_or(0.0);
     }
     for (state, count) in &states {
@@ -138,6 +139,8 @@ pub fn interrupts(samples: &mut Samples, host: &Host) {
     for (kind, rest) in lines.filter_map(|line| line.trim_start().split_once(':')) {
         let words: Vec<&str> = rest.split_whitespace().collect();
         let Some(description) = words.get(cpus.len()..).filter(|words| !words.is_empty()) else { continue };
+        // A numbered interrupt has one word for its controller, followed by its devices. A named one, such as
+        // `NMI`, has only a description.
         let info_words = if kind.parse::<u32>().is_ok() { 1 } else { description.len() };
         let (info, devices) = (description[..info_words].join(" "), description[info_words..].join(" "));
         for (cpu, count) in cpus.iter().zip(numbers(rest)) {

@@ -20,7 +20,8 @@ impl LineNumbers {
         Self(AtomicI64::new(microseconds / 2))
     }
 
-    /// Returns the time for the next line, within the millisecond of `ts_ns`. A time with a finer fraction stays exact.
+    /// Returns the timestamp for the next line. If `ts_ns` is a whole millisecond, the counter is added to it
+    /// as nanoseconds, so the result stays within that millisecond. A finer timestamp is returned unchanged.
     pub fn next(&self, ts_ns: i64) -> i64 {
         if ts_ns % MS_NS != 0 {
             return ts_ns;

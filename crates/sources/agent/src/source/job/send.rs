@@ -18,8 +18,9 @@ use wire::WireError;
 pub type SourcePosition = (String, String);
 
 impl Job {
-    /// Passes lines through the stages and on to the outbox. `name` is their origin in the status. `Entry::source` numbers their input,
-    /// such as a connection, or is 0. Lines that stages hold are stored together with `position`.
+    /// Passes lines through the stages and on to the outbox. `name` is the source under which the status
+    /// counts them. `Entry::source` identifies the input that they came from, such as a connection, or is 0.
+    /// Lines that stages hold are stored together with `position`.
     pub async fn send(&self, name: &str, entries: Vec<Entry>, position: Option<SourcePosition>) {
         self.send_and_notify(name, entries, position, None).await;
     }
@@ -67,7 +68,7 @@ impl Job {
         super::sleep_unless_zero(pause).await;
     }
 
-    /// Lets stages learn the format of times from lines that `input` is about to send.
+    /// Lets the stages learn the timestamp format from lines that `input` is about to send.
     pub fn learn(&self, input: SourceId, labels: &Labels, lines: &[&str]) {
         self.pipeline.lock().learn(held::stream_id(input, labels, None), lines, crate::stage::LineAge::Live);
     }
@@ -132,7 +133,7 @@ impl Job {
         self.deliver_unless_empty(delivery).await;
     }
 
-    /// Continues with the lines that stages held when an earlier process was killed.
+    /// Restores the lines that stages held when an earlier process was killed.
     pub(in crate::source) async fn restore(&self) {
         let mut held = self.held.lock().await;
         // Outboxes of older versions have held lines of these sources under the kind `push`.

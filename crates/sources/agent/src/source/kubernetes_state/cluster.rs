@@ -1,4 +1,5 @@
-//! The metrics of hosts, namespaces, storage and the network.
+//! The metric tables for nodes, namespaces, storage, services, ingresses, and other objects that are not
+//! workloads.
 
 use super::metric::Measure::{
     Code, Condition, Count, EachText, Length, Number, One, Resources, States, Time,

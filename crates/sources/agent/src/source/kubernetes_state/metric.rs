@@ -3,7 +3,11 @@
 //! A *path* is a list of field names, separated by dots. A list on the path expands to all its items, and
 //! `conditions[type=Ready]` selects the items with that value. Paths of labels and values are relative to the
 //! row's item. A label's path can start with `/` to be relative to the object, and `path|text` gives it a
-//! default.
+//! default. A label with an empty path has the item itself as its value.
+//!
+//! For example, the row `each("_spec_taint", "spec.taints", &[("key", "key")], One)` in the kind with the
+//! prefix `kube_node` yields `kube_node_spec_taint{key="…"} 1` for each taint of a node. `Kind::identity`
+//! adds the label `node`.
 
 use super::quantity;
 use model::time::parse_rfc3339;
@@ -12,10 +16,10 @@ use std::borrow::Cow;
 
 /// Names of labels with the paths of their values.
 pub type LabelPaths = &'static [(&'static str, &'static str)];
-/// Labels of a series beside those of its object.
+/// The labels of a series, in addition to those that identify its object.
 pub type OwnLabels = Vec<(Cow<'static, str>, Box<str>)>;
 
-/// The three series of a condition, by their label and the value in the object.
+/// The three states of a condition, each as a pair of the label value and the `status` in the object.
 const CONDITION_STATES: [(&str, &str); 3] = [("true", "True"), ("false", "False"), ("unknown", "Unknown")];
 
 pub const CREATED: Metric = metric("_created", Measure::Time("metadata.creationTimestamp"));
@@ -67,7 +71,8 @@ pub enum Measure {
     /// Three series for a condition, with `true`, `false` and `unknown` in this label. The current status has
     /// the value 1.
     Condition(&'static str),
-    /// 1 with the label `reason` of the state at a path. No series without that state.
+    /// One series with the value 1 and the label `reason`, which comes from the state at the path. No series
+    /// if that state is missing.
     Reason(&'static str),
     /// A series with the value 1 for each string at a path. The fields are the label and the path.
     EachText(&'static str, &'static str),
@@ -222,7 +227,7 @@ fn seconds(time: &Value) -> Option<f64> {
     parse_rfc3339(time.as_str()?).ok().map(|ns| ns.div_euclid(1_000_000_000) as f64)
 }
 
-/// A name with `_` for everything that a label must not have.
+/// Replaces each character that is not an ASCII letter or digit with `_`.
 pub fn sanitized(name: &str) -> String {
     name.chars().map(|letter| if letter.is_ascii_alphanumeric() { letter } else { '_' }).collect()
 }

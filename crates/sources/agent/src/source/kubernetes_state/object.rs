@@ -1,5 +1,5 @@
-//! The series of an object, which are all that the agent keeps of it, and stale markers for series that have
-//! ended.
+//! Computes the series of a Kubernetes object, and stale markers for series that have ended. The agent keeps
+//! only these series, not the object.
 
 use super::metric::{self, Kind, OwnLabels, Point, entries, sanitized, text};
 use agent_config::KubernetesStateConfig;
@@ -32,7 +32,7 @@ impl Row {
     }
 }
 
-/// Labels or annotations of objects that a metric has as its labels.
+/// The Kubernetes labels or annotations that become labels of a `…_labels` or `…_annotations` metric.
 #[derive(Debug)]
 struct Allowlist {
     metric: Arc<str>,
@@ -86,7 +86,9 @@ impl Allowlist {
     }
 }
 
-/// A series that has the entries of a map as labels, each name with `prefix`.
+/// Returns a point whose labels are the entries of `map`. With the prefix `label`, the key
+/// `app.kubernetes.io/name` becomes `label_app_kubernetes_io_name`. Keys that yield the same name get the
+/// suffixes `_conflict1`, `_conflict2` and so on.
 pub fn map_point<'v>(prefix: &str, map: impl Iterator<Item = (&'v String, &'v Value)>) -> Point {
     let mut by_label: BTreeMap<String, Vec<&Value>> = BTreeMap::new();
     for (name, value) in map {

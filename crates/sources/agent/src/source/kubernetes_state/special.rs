@@ -46,6 +46,7 @@ pub fn ip_family(address: &Value, _: &Value) -> Vec<Point> {
     vec![Point::new(&[("ip_family", family)], 1.0)]
 }
 
+/// Finds the item at `path` in `pod` that has the same name as `status`.
 fn specification<'v>(status: &Value, pod: &'v Value, path: &str) -> Option<&'v Value> {
     items(pod, path).into_iter().find(|container| container["name"] == status["name"])
 }
@@ -87,7 +88,8 @@ pub fn pod_reasons(_: &Value, pod: &Value) -> Vec<Point> {
     known.chain(other.map(|_| "Other")).map(|reason| Point::new(&[("reason", reason)], 1.0)).collect()
 }
 
-/// A number of pods that may be a percentage of the replicas.
+/// Returns the rolling update limit `name` as a number of pods. A percentage refers to the replicas, and is
+/// rounded with `round`.
 fn rolling_update(deployment: &Value, name: &str, round: fn(f64) -> f64) -> Vec<Point> {
     let given = &deployment["spec"]["strategy"]["rollingUpdate"][name];
     let share = || {
@@ -123,7 +125,8 @@ pub fn job_failures(_: &Value, job: &Value) -> Vec<Point> {
     points
 }
 
-/// The target or the present value of a metric by which pods are scaled.
+/// Returns the target or the current value of an autoscaler's metric, depending on whether the item comes
+/// from its spec or its status.
 pub fn scaling_metric(metric: &Value, _: &Value) -> Vec<Point> {
     let Some((_, source)) = entries(metric).find(|(_, source)| source.is_object()) else { return Vec::new() };
     let name = text(source.get("name").unwrap_or(&source["metric"]["name"]));
@@ -193,13 +196,15 @@ pub fn disruption_reason(condition: &Value, _: &Value) -> Vec<Point> {
     vec![Point::new(&[("reason", reason.unwrap_or("Other"))], 1.0)]
 }
 
-/// The name of a claim that was made from a template is in the pod's status.
+/// Returns the name of a pod's resource claim. For a claim that was created from a template, the name is in
+/// the pod's status.
 pub fn resource_claim(claim: &Value, pod: &Value) -> Vec<Point> {
     let named = specification(claim, pod, "status.resourceClaimStatuses").unwrap_or(claim);
     vec![Point::new(&[("resourceclaim_name", &text(&named["resourceClaimName"]))], 1.0)]
 }
 
-/// Kubernetes prefers the deprecated annotation to the field.
+/// Returns the storage class of a volume claim. As in Kubernetes, the deprecated annotation takes precedence
+/// over the field.
 pub fn claim_class(spec: &Value, claim: &Value) -> Vec<Point> {
     let annotated = claim["metadata"]["annotations"].get("volume.beta.kubernetes.io/storage-class");
     vec![Point::new(&[("storageclass", &text(annotated.unwrap_or(&spec["storageClassName"])))], 1.0)]

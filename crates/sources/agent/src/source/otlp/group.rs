@@ -158,7 +158,7 @@ impl AgentGroup {
     }
 }
 
-/// The parts of an export request by the agents that decide on their traces.
+/// Splits an export request by the agent that owns each span's trace.
 fn divide(body: &Bytes, members: &[Member]) -> Result<Vec<(Member, Bytes)>, WireError> {
     let mut owners = Vec::new();
     spans(body, &mut |span: &Span<'_>| owners.push(owner(span.trace_id, members)))?;

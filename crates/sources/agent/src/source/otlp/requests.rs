@@ -12,7 +12,8 @@ use wire::prometheus::{write_v1, write_v2};
 use wire::series::{MetricMetadata, Series, SeriesVisitor};
 use wire::{WireError, otlp};
 
-/// The request for the rows of `push`; `None` if it has none. Spans that no server would take are left out.
+/// Converts `push` to the request that is forwarded; `None` if that is empty. Spans that a server would
+/// reject are left out.
 ///
 /// # Errors
 /// 400 for a damaged message, and for spans of which none can be taken; 413 for one that would take too much memory.
@@ -80,7 +81,7 @@ struct WriteRequest<'m> {
     message: Vec<u8>,
     samples: SampleCounts,
     memory: &'m mut Reservation,
-    /// Memory of the push without `message`.
+    /// Memory that is reserved for the push itself, not counting `message`.
     held_bytes: u64,
     /// Why `message` could not grow.
     refusal: Option<PushError>,

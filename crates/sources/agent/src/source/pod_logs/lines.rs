@@ -1,4 +1,4 @@
-//! Lines in an answer of the kubelet: each begins with its time and a space.
+//! Splits a log response from the kubelet into lines. Each line begins with its timestamp and a space.
 
 use super::position::Line;
 use crate::entry::start_of;
@@ -35,7 +35,8 @@ impl LineSplitter {
             bytes = others.get(1..).unwrap_or_default();
             self.rest.extend_from_slice(part);
             while self.rest.len() > LINE_BYTES_MAX {
-                // A character has at most three bytes behind its first one.
+                // Cuts at a UTF-8 character boundary. A character has at most three bytes after its first
+                // one.
                 let is_first_byte = |at: &usize| self.rest[*at] & 0xc0 != 0x80;
                 let cut = (LINE_BYTES_MAX - 3..=LINE_BYTES_MAX).rfind(is_first_byte);
                 self.split_lines += u64::from(self.continued_ns.is_none());

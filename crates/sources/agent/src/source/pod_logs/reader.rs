@@ -1,4 +1,5 @@
-//! Follows the log of one container through all its runs.
+//! Follows the log of one container across restarts. A *run* is the time from one start of the container to
+//! its exit, and the kubelet keeps the logs of the latest and the previous run.
 
 use super::lines::LineSplitter;
 use super::position::{Line, Position, Resumption};
@@ -62,6 +63,8 @@ impl Reader {
             if let Err(error) = result {
                 self.tell(ReaderEvent::Failure(error));
             }
+            // A stopped container whose log was read completely needs no retry, so the reader waits for it to
+            // change.
             let changed = if is_complete {
                 self.container.changed().await
             } else {

@@ -27,7 +27,7 @@ use wire::push::{MISSING_TS_NS, MetadataPair};
 
 /// Maximum number of lines in a push. Short lines take hundreds of times their length in memory.
 const LINES_MAX: usize = 1_000_000;
-/// Path of pushes without the name of the product, as Alloy has it.
+/// Alloy's push path, which lacks the `/loki` prefix.
 const SHORT_PATH: Paths = &[("/api/v1/push", Protocol::Loki)];
 /// Paths for plain text, of Promtail and of Alloy.
 const TEXT_PATHS: [&str; 3] = ["/promtail/api/v1/raw", "/loki/api/v1/raw", "/api/v1/raw"];
@@ -74,7 +74,7 @@ impl Source for PushPort {
         })
     }
 
-    /// Open connections would keep using the old stages.
+    /// A restart is not possible, because open connections would keep using the old stages.
     fn can_restart(&self) -> bool {
         false
     }
@@ -109,12 +109,14 @@ async fn text(State(receiver): State<Arc<LineReceiver>>, headers: HeaderMap, bod
     response(AnswerFormat::new(Protocol::Loki, &HeaderMap::new()).answer(received.await))
 }
 
-/// Memory of `count` entries with `text_bytes` until they are on the disk: as received, after the stages, and in a record.
+/// Estimates the memory that `count` entries with `text_bytes` of text need until they are on disk. It covers
+/// the entries as received, after the stages, and in a record.
 fn entry_bytes(count: usize, text_bytes: usize) -> u64 {
     2 * (count * size_of::<Entry>() + text_bytes) as u64
 }
 
-/// Memory of the entries for `push`. Each gets a copy of the metadata that they share in the message.
+/// Estimates the memory of the entries for `push`. Metadata that is shared in the message counts once for
+/// each entry, because each gets its own copy.
 fn entry_bytes_of(push: &wire::Push<'_>) -> u64 {
     let pair_bytes =
         |(name, value): &MetadataPair<'_>| size_of::<(String, String)>() + name.len() + value.len();

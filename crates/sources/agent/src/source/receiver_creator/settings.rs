@@ -1,4 +1,4 @@
-//! The agent's own settings for a created receiver.
+//! Translates the settings of a receiver that `receiver_creator` starts into an agent configuration.
 
 use agent_config::AgentConfig;
 use base::{Error, Result};

@@ -24,7 +24,7 @@ const READ_BYTES: usize = 8 << 10;
 const DRAIN_TIME: Duration = Duration::from_secs(2);
 const ERROR_PAUSE: Duration = Duration::from_secs(1);
 
-/// The settings whose change needs new sockets.
+/// The settings that require new sockets when they change.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Addresses {
     udp: String,
@@ -87,6 +87,7 @@ impl Addresses {
         Ok(socket)
     }
 
+    /// Removes the file of the Unix socket if no process listens on it, which a refused connection shows.
     fn remove_unused_socket_file(&self) -> io::Result<()> {
         let is_socket = std::fs::symlink_metadata(&self.unix).is_ok_and(|file| file.file_type().is_socket());
         if is_socket
@@ -201,6 +202,8 @@ impl Reader {
         if has_time { take().ok().map(Ok) } else { None }
     }
 
+    /// Reads the next bytes from `input`. After a stop, only data that has already arrived is returned, and
+    /// then `None`.
     async fn read(&mut self, input: &mut Input, buffer: &mut [u8]) -> Option<io::Result<usize>> {
         let (read, socket) = match input {
             Input::Udp(own) => (self.unless_stopped(own.recv(buffer)).await, SockRef::from(&*own)),

@@ -18,9 +18,10 @@ use tokio::time::timeout;
 
 /// Maximum number of concurrent connections. Further connections wait.
 const CONNECTIONS_MAX: usize = 4096;
-/// Text that is read at once.
+/// Number of bytes that are read at once.
 const READ_BYTES: usize = 64 << 10;
-/// Silence after which the line breaks that have arrived count as ends of messages. Senders write a whole message at once.
+/// After this much silence, the line breaks that have arrived count as ends of messages. Senders write a
+/// whole message at once.
 const MESSAGE_GAP: Duration = Duration::from_millis(500);
 /// Time after a stop in which a sender can finish its writes and close its connection.
 const CLOSE_TIME: Duration = Duration::from_millis(200);
@@ -135,6 +136,10 @@ impl Receiver {
         }
     }
 
+    /// Reads messages until the sender closes the connection or is idle, or the source stops.
+    ///
+    /// After a stop, the agent shuts down its sending side, gives the sender `CLOSE_TIME` to finish, and then
+    /// keeps reading for as long as data arrives without a gap, up to `DRAIN_TIME` after the stop.
     async fn read_connection(
         &self,
         mut stream: impl AsyncRead + AsyncWrite + Unpin,
@@ -164,6 +169,7 @@ impl Receiver {
                 () = stop.wait(), if stopped.is_none() => continue,
             };
             match read {
+                // `Err` is the timeout of `wait`, and `Ok(Err(_))` an error of the connection.
                 Err(_) if framing.is_waiting() => {
                     framing.stop_waiting();
                     self.deliver(self.take_messages(&mut framing, &mut buffer, false), source, ends).await;

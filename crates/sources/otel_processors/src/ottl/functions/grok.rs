@@ -1,4 +1,9 @@
 //! `ExtractGrokPatterns`: regular expressions with names for their parts, such as `%{IP:client.address}`.
+//!
+//! `prepare` compiles the pattern when the statement is parsed. `Reader::expand` replaces each reference with
+//! its expression, in a capture group named `g0`, `g1` and so on, and keeps the field name and type in a
+//! list. For example, `%{INT:size:int}` becomes `(?P<g0>[+-]?[0-9]+)` with the entry `("size", "int")`.
+//! `extract` maps the groups of a match back to these fields.
 
 use super::function;
 use crate::data::UniquePairs;
@@ -91,7 +96,7 @@ LOGLEVEL (?i:alert|trace|debug|notice|info(?:rmation)?|warn(?:ing)?|err(?:or)?|c
 #[derive(Clone, Debug)]
 pub struct Grok {
     regex: GoRegex,
-    /// Names of its groups `g0`, `g1` and so on, each with the type of its values.
+    /// The field name and value type for each of the capture groups `g0`, `g1` and so on.
     groups: Vec<(String, String)>,
 }
 
@@ -157,7 +162,8 @@ impl Reader<'_> {
     }
 }
 
-/// Compiles the pattern of a call, for which all arguments that matter must be literals.
+/// Compiles the pattern of a call. The pattern, `named_captures_only` and the pattern definitions must be
+/// literals.
 pub fn prepare(arguments: &mut [Argument]) -> Result<()> {
     let literal = |at: usize| match arguments.get(at) {
         Some(Argument::Value(value)) => value.literal().map(Some),
@@ -188,7 +194,8 @@ fn extract<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>) -> Result<Value<'a
             let (Some(name), Some(found)) = (name, captures.get(at)) else { continue };
             text_budget::reserve(1, found.len())?;
             let found = String::from_utf8_lossy(found.as_bytes()).into_owned();
-            // A group with a name of its own is left unchanged in the pattern.
+            // A named group that the user has written directly in the pattern keeps its name, and its value
+            // is a string.
             let own =
                 name.strip_prefix('g').and_then(|number| grok.groups.get(number.parse::<usize>().ok()?));
             let (name, kind) = own.map_or((name.as_str(), ""), |(name, kind)| (name, kind));

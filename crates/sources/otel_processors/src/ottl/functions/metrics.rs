@@ -29,6 +29,7 @@ pub const FUNCTIONS: &[Function] = &[
     function("convert_sum_to_gauge", "", |_, ctx| {
         let metric = ctx.record(RecordLevel::Item)?;
         if metric.inner_number() == SUM {
+            // Clears the fields that only a sum has: `aggregation_temporality` (2) and `is_monotonic` (3).
             metric.set_inner_field(2, 0);
             metric.set_inner_field(3, 0);
             metric.set_inner_number(GAUGE);
@@ -66,12 +67,12 @@ pub const FUNCTIONS: &[Function] = &[
     MERGE_BUCKETS,
 ];
 
-/// The function for a single point.
+/// The functions that run on a single data point.
 pub const OF_POINTS: &[Function] = &[MERGE_BUCKETS];
 
 const MERGE_BUCKETS: Function = function("merge_histogram_buckets", "target_value method?", buckets::merge);
 
-/// The number of a temporality.
+/// Converts the name of a temporality to its value in OTLP's `AggregationTemporality`.
 fn temporality(name: &str) -> Result<u64> {
     match name {
         "delta" => Ok(1),
@@ -117,6 +118,8 @@ fn scale<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>) -> Result<Value<'a>>
         match kind {
             HISTOGRAM => scale_histogram(point, factor),
             SUMMARY => {
+                // In a summary point, field 5 is the sum and field 6 holds the quantiles, each with its value
+                // in field 2.
                 let sum = float(point, 5).unwrap_or_default();
                 set_float(point, 5, sum * factor);
                 change_messages(point, 6, |number, value| (number == 2).then(|| scaled(value, factor)));
@@ -135,6 +138,8 @@ fn scale<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>) -> Result<Value<'a>>
     Ok(NIL)
 }
 
+/// Scales the sum, minimum, maximum, bucket bounds (field 7) and exemplars (field 8) of a histogram point. An
+/// exemplar's value is a float in field 3 or an integer in field 6.
 fn scale_histogram(point: &mut Record<'_>, factor: f64) {
     // Sum, minimum and maximum.
     for field in [5, 11, 12] {

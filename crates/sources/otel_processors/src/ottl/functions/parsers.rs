@@ -31,7 +31,7 @@ fn text(text: impl Into<Vec<u8>>) -> AnyValue<'static> {
     AnyValue::String(text.into().into())
 }
 
-/// Values of JSON as attributes have them. All numbers are floats.
+/// Converts a JSON value to an attribute value. All numbers become floats.
 fn of_json(value: serde_json::Value) -> AnyValue<'static> {
     match value {
         serde_json::Value::Null => AnyValue::Empty,
@@ -111,6 +111,10 @@ fn parse_csv<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>) -> Result<Value<
     Ok(Value::Any(AnyValue::Map(map.build())))
 }
 
+/// Returns the first level in the mapping for which the target meets at least one criterion.
+///
+/// A criterion is `{"equals": [...]}`, `{"range": {"min": 400, "max": 499}}` with inclusive bounds, or a
+/// class of HTTP status codes such as `{"range": "4xx"}`.
 fn parse_severity<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>) -> Result<Value<'a>> {
     let (target, mapping) = (call.value(0, ctx)?.into_any(), call.map(1, ctx)?);
     let number = match &target {

@@ -23,7 +23,8 @@ pub const CONVERTERS: &[Function] = &[function("IsRootSpan", "", |_, ctx| {
 pub const EDITORS: &[Function] =
     &[function("set_semconv_span_name", "semconv_version original_span_name_attribute?", semconv_name)];
 
-/// Names a span by the conventions for HTTP, calls of procedures, messages and databases, which leave ids out.
+/// Renames a span according to the semantic conventions for HTTP, RPC, messaging and databases. Such names
+/// contain no IDs: `GET /users/{id}`, for example.
 fn semconv_name<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>) -> Result<Value<'a>> {
     let original = if call.has(1) { Some(call.text(1, ctx)?) } else { None };
     let span = ctx.record(RecordLevel::Item)?;
@@ -37,7 +38,8 @@ fn semconv_name<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>) -> Result<Val
     Ok(NIL)
 }
 
-/// `None` for a span of another kind.
+/// Builds the conventional name from the span's attributes. Returns `None` if they are not those of an HTTP,
+/// RPC, messaging or database span.
 fn name_by_conventions(span: &mut Record<'_>) -> Option<String> {
     let is_server = span.number(KIND) == SERVER;
     let attributes = span.attributes();

@@ -1,4 +1,4 @@
-//! Functions of texts in XML.
+//! Functions that parse and edit XML strings.
 
 mod path;
 mod tree;
@@ -134,7 +134,9 @@ fn described(tree: &Tree, element: usize) -> AnyValue<'static> {
     AnyValue::Map(pairs.build())
 }
 
-/// The text of an element, or a map of its children by their names. `None` for one without any content.
+/// Returns the text of an element that has no child elements, or `None` if that text is empty. Otherwise
+/// returns a map of the children by name, in which a repeated name becomes a list: `<a>1</a><a>2</a>` gives
+/// `{"a": ["1", "2"]}`.
 fn simplified(tree: &Tree, element: usize) -> Option<AnyValue<'static>> {
     if !tree.has_elements(element) {
         let content = tree.own_text(element);

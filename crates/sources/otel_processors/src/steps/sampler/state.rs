@@ -1,4 +1,5 @@
-//! The place of the sampling state in an item: the trace state of a span, or two attributes of a log record.
+//! Reads and writes the sampling state of an item: the trace state of a span, or two attributes of a log
+//! record.
 
 use crate::data::{FieldContent, Record, attribute, set_attribute};
 use model::span::sampling::{SamplingState, parse_digits};

@@ -1,7 +1,11 @@
 //! Computes the probability that the policies keep a trace, regardless of its id.
 //!
-//! Each salt gives a trace an independent hash in `0..1`. The range of a hash is split at each threshold that the decision depends on,
-//! until the decision is constant within each part.
+//! Each salt gives a trace an independent hash in `0..1`. `Cases::probability` splits the range of a hash at
+//! each threshold that the decision depends on, until the decision is constant within each part. It then
+//! weights the parts by their widths.
+//!
+//! For example, two probabilistic policies of 10% and 20% keep a trace with a probability of 0.2 if they
+//! share a salt. With different salts, the probability is 0.1 + 0.9 * 0.2 = 0.28.
 
 use super::policy::{Policy, hash};
 use super::{TraceFacts, TraceId};
@@ -49,6 +53,7 @@ fn combine<'p>(decisive: bool, choices: impl Iterator<Item = Choice<'p>>) -> Cho
 }
 
 impl<'p> Cases<'p> {
+    /// Returns the probability that the trace is kept, given that its hashes lie within `self.bounds`.
     fn probability(&mut self, policies: &'p [Policy]) -> f64 {
         let wanted = combine(true, policies.iter().map(|policy| self.choice(policy)));
         let allowed = policies.iter().map(|policy| match policy {
@@ -69,6 +74,7 @@ impl<'p> Cases<'p> {
             self.bounds.pop();
             probability
         });
+        // The mean of `below` and `above`, weighted by the widths of the two parts.
         above + (below - above) * (share - low) / (high - low)
     }
 

@@ -57,7 +57,7 @@ impl SpanTest {
                 Self::Attribute(key(keys)?, wanted)
             }
             "numeric_attribute" => {
-                // The Collector takes a bound of 0 for none.
+                // The Collector treats a bound of 0 as no bound.
                 let bound = |key: &str| Ok::<_, Error>(keys.optional::<i64>(key).filter(|bound| *bound != 0));
                 let range = bound("min_value")?.unwrap_or(i64::MIN)..=bound("max_value")?.unwrap_or(i64::MAX);
                 Self::Attribute(key(keys)?, ValueSet::Numbers(range))
@@ -91,6 +91,8 @@ impl SpanTest {
         })
     }
 
+    /// Whether `span` passes the test. It reads the span fields 3 (trace state), 15 (status) and 16 (flags,
+    /// of which bit 0 means sampled).
     pub fn holds<'a>(
         &'a self,
         resource: &mut Record<'a>,

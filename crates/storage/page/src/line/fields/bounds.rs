@@ -63,6 +63,7 @@ impl FieldBounds {
         for NumericField { formats, name, ranges } in fields {
             let start = bytes.len();
             for UnitRange { unit, min, max } in ranges {
+                // The bounds are rounded outwards to `f32`, so that they still contain all values.
                 let (min, max) = (-rounded_up(-*min), rounded_up(*max));
                 Record { formats: *formats, name: name.as_bytes(), unit, min, max }.put(&mut bytes);
             }

@@ -154,6 +154,12 @@ impl<'p> CaptureProjector<'p, '_> {
         Some(segments)
     }
 
+    /// Locates the pieces in `elements`, and returns the projected segments, or `None` if they cannot be
+    /// proven correct.
+    ///
+    /// If a position depends on a value, the bytes that occur in its column are read, and the search is
+    /// repeated. If it still does, each nested template of that value is tried in its place, and all must
+    /// give the same segments.
     fn project_elements(&mut self, elements: &mut Elements<'_>) -> Result<Option<Vec<Segment<'p>>>> {
         let ambiguous_value = loop {
             match self.budget.checked_sub(elements.len()) {

@@ -50,7 +50,8 @@ impl ValueClasses {
         true
     }
 
-    /// An id for each class that has values.
+    /// Converts the classes to ids. Only classes that have values get one, in the order of their first
+    /// values.
     pub fn into_ids(self) -> ValueIds {
         let first = |class: u8| Some((memchr::memchr(class, &self.classes)? as u32, class));
         let mut firsts: Vec<(u32, u8)> = (0..=u8::MAX).take(self.count).filter_map(first).collect();
@@ -122,7 +123,8 @@ impl Reader<'_> {
     }
 
     /// Classifies the values at `positions` in the line column `column_index` by the thresholds in
-    /// `comparisons`. Returns `None` unless all values are numbers.
+    /// `comparisons`. A value's class is the number of thresholds that it reaches, counting only those that
+    /// divide the values. Returns `None` unless all values are numbers.
     ///
     /// # Errors
     /// [`base::ErrorKind::Corrupt`].

@@ -105,6 +105,8 @@ impl<'a> JsonProjector<'a> {
         }
         let len_with_comma = self.segments.len();
         let value_start = self.cursor.position;
+        // The value is read before it is known whether the field is needed. Its segments are then replaced by
+        // the whole field if that is projected, kept if it contains projected fields, and otherwise removed.
         let has_projected_fields = self.value(start, depth)?;
         (self.visit)(&self.label_name, self.cursor.value_since(value_start, 0));
         if let Some(field) = self.fields.names.iter().position(|name| *name == self.label_name) {

@@ -1,6 +1,11 @@
-//! Projects templates of `key=value` pairs, as `| logfmt` reads them: it skips malformed pairs.
+//! Projects templates of `key=value` pairs, which means that it keeps only the pairs that a query reads. Like
+//! `| logfmt`, it skips malformed pairs.
 //!
 //! For the field `ms`, `level=<0> path="<1>" ms=<2>` becomes `ms=<2>`.
+//!
+//! The parser reads the template, not the lines, so it knows only the alphabet of each value. If a value
+//! could change how a line is split into pairs, for example because it may contain a space, the parser gives
+//! up and returns `None`.
 
 use super::flat_template::{Cursor, FlatTemplate, Next, Position, Segment};
 use model::FieldProjection;
@@ -57,8 +62,10 @@ struct LogfmtProjector<'a> {
 }
 
 impl LogfmtProjector<'_> {
-    /// Reads one pair, or skips malformed input up to the next white space. Returns the index of the pair's field among the projected
-    /// fields, if it is projected.
+    /// Reads one pair, or skips malformed input up to the next white space.
+    ///
+    /// Returns `Some(Some(index))` for a pair of the projected field with that index, `Some(None)` for any
+    /// other pair, and `None` if the template cannot be projected.
     fn pair(&mut self) -> Option<Option<usize>> {
         let start = self.cursor.position;
         self.value_start = None;
@@ -75,6 +82,8 @@ impl LogfmtProjector<'_> {
             // If the string has a malformed escape, parsers skip everything up to the next white space.
             return self.is_at_end().then_some(field);
         }
+        // `is_behind_value` says whether the previous item was a slot of the template, whose value may be
+        // empty.
         let mut is_behind_value = false;
         loop {
             match self.cursor.peek() {

@@ -45,13 +45,14 @@ impl Numbers {
     }
 }
 
-/// The numbers of a column of [`Reader::read_number_columns`].
+/// Iterates over the numbers in one of the columns that [`Reader::read_number_columns`] returns.
 pub fn values_of(column: &Option<Arc<Numbers>>) -> impl Iterator<Item = f64> {
     column.as_ref().map_or(&[][..], |numbers| &numbers.values).iter().copied()
 }
 
 impl Reader<'_> {
-    /// For each column of lines, the numbers in the projected `slots` of `rows`, if there are any.
+    /// Reads the values in the projected `slots` of `rows` as numbers. Returns one entry per column of the
+    /// outermost table, which is `None` if no value of that column is needed.
     ///
     /// # Errors
     /// [`base::ErrorKind::Corrupt`].
@@ -84,6 +85,8 @@ impl Reader<'_> {
         let column = self.lines().table.columns.get(column_index).ok_or_else(|| corrupt("columns"))?;
         let count = column.value_count as usize;
         let decode = |positions| self.decode_numbers(column, positions, reader).map(Numbers::new);
+        // The cache is bypassed if little must be parsed: plain integers, a small dictionary, or only a few
+        // of the values.
         let is_cheap = match column.encoding {
             ColumnEncoding::Integer { layout, .. } if layout.fixed_digits == 0 => true,
             ColumnEncoding::Dictionary { entry_count: ..=COMPARED_ENTRIES_MAX, .. } => true,

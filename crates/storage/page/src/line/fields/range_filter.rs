@@ -154,7 +154,7 @@ impl Reader<'_> {
         Ok(FieldSources { by_template, slots, parsed_texts: parsed_texts.iter().sum(), heap_bytes })
     }
 
-    /// The number of each of `rows`.
+    /// Reads the field's number in each of `rows`. A number may be `ABSENT` or `UNKNOWN`.
     fn read_field(
         &self,
         sources: &FieldSources,

@@ -1,4 +1,8 @@
 //! Projects the templates of a page down to the parts that a query reads.
+//!
+//! Templates that differ only in other parts become equal. For the logfmt field `ms`, both `op=get ms=<0>`
+//! and `op=put ms=<0>` become `ms=<0>`. `project` records this in `ProjectedTemplate::equivalent`, so that
+//! equal projected lines can be deduplicated across templates.
 
 use super::deduplicate::COMPARED_VALUES_MAX;
 use super::flat_template::{self, FlatPart, FlatTemplate, Segment};
@@ -44,6 +48,8 @@ impl<'f> ProjectedTemplate<'f> {
         })
     }
 
+    /// Finds the value for `ProjectedTemplate::number`. The template must have exactly one candidate, and its
+    /// column must hold unpadded integers unless `fields` has a reader for other number formats.
     fn find_number(&self, table: &Table, fields: &FieldProjection) -> Option<(usize, u32)> {
         let name = fields.number.as_deref().filter(|_| self.equivalent.is_some())?;
         // Captures are not mapped to their slots. The code that reads the numbers checks whether the only value is the wanted field.
@@ -116,13 +122,16 @@ pub fn project<'f>(
     Ok(is_shortened.then_some(templates))
 }
 
-/// For each column that holds a tested field's values, returns that field's tester. The entry is `None` if
-/// the compared lines also have this field's values in other places.
+/// Returns, for each column, the tester of the field whose values the column holds. The entry is `None` if
+/// the column holds no tested field, or if a deduplicated template also uses the column for anything other
+/// than the whole value of that field.
 pub fn tested_columns<'f>(
     table: &Table,
     templates: &[ProjectedTemplate<'_>],
     testers: &'f [FieldTester],
 ) -> Vec<Option<&'f FieldTester>> {
+    // `None`: no slot with this column has been seen. `Some(Some(index))`: all its slots so far belong to
+    // that tester. `Some(None)`: the column has no single tester.
     let mut columns: Vec<Option<Option<usize>>> = vec![None; table.columns.len()];
     for template in templates.iter().filter(|template| template.equivalent.is_some()) {
         for (_, slot, column) in template.values() {

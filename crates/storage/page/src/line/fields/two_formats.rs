@@ -14,7 +14,7 @@ use model::FieldProjection;
 /// Projects the templates of one page.
 pub struct TwoFormatProjector<'r> {
     reader: &'r Reader<'r>,
-    /// Whether a value of a column may have `=`, for the columns that were read.
+    /// Caches, for each column that has been searched, whether one of its values may contain `=`.
     equals_signs: HashMap<u32, bool>,
 }
 

@@ -2,7 +2,7 @@
 //!
 //! The lines `GET /cart took 5 ms` and `GET /cart took 31 ms` have the template `GET /cart took <0> ms`: two
 //! literals, and between them a slot that takes its values from column 0. Column 0 holds 5 and 31. A column
-//! whose values have a structure of their own, such as IP addresses, is a table again.
+//! whose values have a structure of their own, such as IP addresses, is stored as a nested table.
 
 use super::hex::HexCase;
 use super::index_coding::IndexCoding;

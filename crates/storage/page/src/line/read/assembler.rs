@@ -212,6 +212,7 @@ impl Assembler {
             let start = at;
             for step in self.steps(*template) {
                 at = copy(&self.literals, step.literal, target, at).ok_or_else(missing)?;
+                // `NO_COLUMN` is out of range, so the last step of a template copies no value.
                 if let Some((bytes, spans)) = cursors.get_mut(step.column as usize) {
                     let span = spans.next().ok_or_else(missing)?;
                     at = copy(bytes, *span, target, at).ok_or_else(missing)?;

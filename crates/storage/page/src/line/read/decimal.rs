@@ -12,6 +12,8 @@ pub fn write_decimal(number: u64, fixed_digits: u8, out: &mut [u8], at: usize) -
     let Some(target) = target else { return at };
     if number < TEN_TO_8 && fixed_digits <= 8 {
         let digits = eight_digits(number as u32);
+        // Count the leading zeros to drop. The first digit is in the lowest byte, so they are the trailing
+        // zero bytes. The number 0 keeps one digit.
         let skipped = match fixed_digits {
             0 => (digits.trailing_zeros() / 8).min(7),
             _ => 8 - u32::from(fixed_digits),

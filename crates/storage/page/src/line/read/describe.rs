@@ -10,8 +10,8 @@ use std::cmp::Reverse;
 /// Statistics of a template.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TemplateStats {
-    /// The template with the names of column encodings for values: `GET /cart took <integer> ms`. Long ones
-    /// are cut.
+    /// The template, with each slot shown as the encoding of its column: `GET /cart took <integer> ms`. A
+    /// long template is truncated.
     pub text: String,
     /// Number of lines with this template.
     pub rows: u32,
@@ -129,7 +129,8 @@ impl Reader<'_> {
     }
 }
 
-/// For each column the end of the literal in front of it, in the first template that has the column.
+/// Names each column after the last bytes of the literal that precedes it in the first template that uses the
+/// column.
 fn column_names(table: &Table, literals: &[u8]) -> Vec<String> {
     let mut names: Vec<Option<String>> = vec![None; table.columns.len()];
     for template in 0..table.templates.len() {

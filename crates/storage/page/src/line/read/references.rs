@@ -87,7 +87,11 @@ impl Reader<'_> {
         Ok(ColumnValues { bytes: Cow::Owned(bytes), spans })
     }
 
-    /// Decodes the row number of each of `count` values. The numbers are not checked against the page's row count.
+    /// Decodes the row number of each of `count` values. The numbers are not checked against the page's row
+    /// count.
+    ///
+    /// The stream holds the differences between consecutive row numbers as varints. An empty stream means
+    /// that value `n` belongs to row `n`.
     fn read_rows(&self, stream: StreamId, count: usize) -> Result<Vec<u32>> {
         let mut differences = self.streams.get(stream)?.bytes;
         if differences.is_empty() {

@@ -13,8 +13,10 @@ use std::rc::Rc;
 /// Shortest useful anchor.
 const ANCHOR_BYTES_MIN: usize = 2;
 
-/// Position of the anchor in `needle`; `None` if it has none. An anchor has a letter that no id has, so columns of hexadecimal
-/// digits and references cannot hold it.
+/// Returns the position of the anchor in `needle`, or `None` if it has none.
+///
+/// The anchor is the longest run of letters that includes a letter other than a hexadecimal digit, so
+/// hexadecimal columns and references cannot contain it. In `decade took 5 ms`, the anchor is `took`.
 pub fn anchor_of(needle: &[u8]) -> Option<Range<usize>> {
     let mut end = 0;
     let runs = needle.chunk_by(|a, b| a.is_ascii_alphabetic() == b.is_ascii_alphabetic()).filter_map(|run| {

@@ -93,7 +93,8 @@ impl TableSearch<'_, '_, '_> {
         let steps_of = |template: usize| {
             let is_counted = |(_, column): &StepColumn| has_condition.get(*column) == Some(&true);
             match self.assembler.steps(template as u32) {
-                // Such a template has no condition, so its values are only counted.
+                // The template was left out of the assembler. It has no condition, but its values must still
+                // be counted, so the step number is irrelevant.
                 [] => self
                     .table
                     .templates

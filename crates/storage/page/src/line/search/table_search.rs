@@ -1,4 +1,8 @@
 //! Needle search in one table: the lines, or the values of a column with templates of its own.
+//!
+//! `TableSearch::find` builds a condition for each template from the three ways in which a text can contain
+//! the needle: within a literal (`templates_with_needle`), within a value (`add_value_conditions`), or across
+//! literals and values (`Aligner`). `match_rows` then applies the conditions to the rows.
 
 use super::alignment::{Aligner, ColumnCondition, Conjunction};
 use super::row_matcher::RowCondition;
@@ -20,7 +24,8 @@ pub struct TableSearch<'t, 's, 'a> {
     pub table: &'s Table,
     /// Places in the table that may have the anchor of the needle.
     pub places: AnchorPlaces,
-    /// Steps of the templates. Constant columns are part of their literals. Lines without the anchor may have no steps.
+    /// Steps of the templates. Constant columns are part of their literals. Templates that cannot contain the
+    /// anchor may have no steps.
     pub assembler: Arc<Assembler>,
     /// For each column that is a nested table, the search in that table, created on first use.
     pub nested: Vec<Option<Box<Self>>>,

@@ -20,6 +20,8 @@ impl Reader<'_> {
         }
         let (table, literals) = (&self.lines().table, &self.lines().literals);
         let (places, finder) = (self.anchor_places(word)?, Finder::new(word));
+        // Finds the first part of a template that may contain `word`, or `usize::MAX` if none may. Literal
+        // `n` is part `2n`, and slot `n` is part `2n + 1`.
         let first_part = |template: usize| {
             let mut spans = table.templates.literals(template).iter();
             let literal = spans.position(|span| finder.find(span.bytes_in(literals)).is_some());

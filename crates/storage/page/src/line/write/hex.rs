@@ -56,6 +56,7 @@ fn pack_eight(digits: u64) -> (u32, u8) {
         (bytes + splat(0x80 - first)) & !(bytes + splat(0x7f - last)) & splat(0x80)
     };
     let letters = in_range(ascii | splat(0x20), b'a', b'f');
+    // Bit 5 is set in lower-case letters. The shift moves it to bit 7, where `letters` has its flags.
     let lower_letters = letters & digits << 2;
     let are_digits = (letters | in_range(ascii, b'0', b'9')) & !digits & splat(0x80) == splat(0x80);
     let cases = match (are_digits, lower_letters == letters, lower_letters == 0) {
@@ -66,6 +67,7 @@ fn pack_eight(digits: u64) -> (u32, u8) {
     };
     // The value of a letter is 9 more than its lower four bits.
     let values = (digits & splat(0x0f)) + (letters >> 7) * 9;
+    // Join neighbouring digits into bytes, then close the gaps between these bytes in two steps.
     let pairs = (values << 4 | values >> 8) & 0x00ff_00ff_00ff_00ff;
     let fours = (pairs | pairs >> 8) & 0x0000_ffff_0000_ffff;
     ((fours | fours >> 16) as u32, cases)

@@ -42,8 +42,8 @@ pub struct Node {
     pub target: u32,
     /// Kind of the value after the literal.
     kind: ValueKind,
-    /// Kind by which the value is recognized in later texts. [`ValueKind::Unpredictable`] if these must be
-    /// tokenized.
+    /// The kind of value that a guess expects after the literal. It is [`ValueKind::Unpredictable`] if the
+    /// value can be found only by tokenizing.
     pub predicted_kind: ValueKind,
     parent: u32,
     /// Hash by which the column was chosen.
@@ -199,7 +199,8 @@ impl<'t> Cursor<'t> {
         (value, may_have_quotes == self.may_have_quotes)
     }
 
-    /// Kind by which `value` is recognized in later texts.
+    /// Returns the kind of value that guesses should expect at the position of `value` in later texts.
+    /// `is_closed` says that the preceding literal has no unclosed quote.
     fn predicted_kind(&self, value: &Value, is_closed: bool) -> ValueKind {
         match value.kind {
             ValueKind::Unpredictable if self.mode == TokenizerMode::Digits => {
@@ -275,6 +276,8 @@ impl Trie {
     pub fn step(&mut self, all: &[u8], cursor: &mut Cursor<'_>, hasher: &RandomState) -> Step {
         let (reached, value) = match self.guess_child(all, cursor) {
             Ok(found) => {
+                // A guess bypasses the tokenizer, so skip this value in the list that `TokenizerMode::Digits`
+                // has already produced.
                 if let Some(values) = &mut cursor.digit_values {
                     values.next();
                 }

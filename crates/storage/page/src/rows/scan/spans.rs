@@ -1,4 +1,8 @@
 //! Returns spans in columns, without restoring their bodies.
+//!
+//! `scan` tries the cheapest ways to rule out the page first: the span status, then the trace ids. Only then
+//! does it open the page and filter by time and metadata. `runs_of` returns either views of the page's
+//! columns or, if rows were filtered, a copy of the matching rows.
 
 mod distinct;
 
@@ -126,7 +130,8 @@ fn attribute_names(
     Ok(AttributeColumns::of_names(names.iter().map(String::as_str)))
 }
 
-/// Rows whose trace id `request` names; `None` if it names none.
+/// Returns the rows whose trace id satisfies all key conditions of `request`, or `None` if it has no such
+/// condition.
 fn rows_with_keys(trace_ids: &Dictionary<TraceId>, request: &ScanRequest) -> Option<Bitmap> {
     let mut matching: Option<Vec<u32>> = None;
     for condition in request.conditions() {
@@ -168,7 +173,8 @@ fn numbers_of_key(ids: &[TraceId], key: &TraceId) -> Vec<u32> {
 /// Adds the rows of `runs` and the bytes of their columns to `stats`.
 fn count_scanned(body: &PageBody<'_>, runs: &RunSelection<'_>, request: &ScanRequest, stats: &ScanStats) {
     let rows: usize = runs.iter().map(|run| run.rows.len()).sum();
-    // The length of bodies that are restored from columns says nothing about what is read.
+    // The BODIES section of a span page in columns stores nothing, so its raw length must not count as bytes
+    // read.
     let is_read = |tag: Tag, codec: Codec| {
         (tag != BODIES_TAG || codec != Codec::Spans) && is_needed(tag, request) == Some(true)
     };

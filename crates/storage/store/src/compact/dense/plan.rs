@@ -7,11 +7,11 @@ use std::sync::Arc;
 
 /// Smallest group that is rewritten. The requests for a smaller one would cost more than storing the saved bytes for years.
 const SIZE_BYTES_MIN: u64 = 128 << 10;
-/// A group's stored size is at most a full block's row bytes divided by this: 32 MiB. A rewrite holds the
-/// object in memory.
+/// A group's stored size is at most `GroupPolicy::block_bytes` divided by this number, which is 32 MiB for
+/// blocks of 128 MiB. The limit exists because a rewrite holds the object in memory.
 const SIZE_SHARE: u64 = 4;
-/// A group holds at most as many row bytes as this many full blocks: 1 GiB. A deletion encodes all these rows
-/// again.
+/// A group holds at most as many row bytes as this many full blocks, which is 1 GiB for blocks of 128 MiB.
+/// The limit exists because a deletion must encode all these rows again.
 const FULL_BLOCKS_MAX: u64 = 8;
 /// The blocks of a group were received at most this long after its first one, so that late rows do not keep it waiting for ever.
 const RECEIVED_SPAN_NS_MAX: i64 = DAY_NS;
@@ -32,8 +32,11 @@ pub struct GroupPolicy {
     pub separation_times: Vec<i64>,
 }
 
-/// The groups that are due among the `blocks` of a tenant, in the order of the catalogue. `candidates` says for each block whether it
-/// may be in a group. Blocks become old one after the other, so a group includes younger blocks and waits for them.
+/// Returns the groups among a tenant's `blocks` that are due for a rewrite, in the order of the catalogue.
+/// `candidates` says for each block whether it may join a group.
+///
+/// Groups are formed regardless of age, and a group is due only when all its blocks are old. Otherwise each
+/// block would be rewritten alone as soon as it became old.
 pub fn due_groups(blocks: &[Arc<BlockMeta>], candidates: &[bool], policy: &GroupPolicy) -> Vec<Group> {
     let mut groups = Vec::new();
     for mut day in compatible_blocks(blocks, &policy.separation_times) {

@@ -1,6 +1,8 @@
-//! Estimate of the time at which a part of all rows ends. With it, a part of many long runs copies and sorts only its own rows.
+//! Estimates the time at which one part of a result ends. With that bound, a part that draws on many long
+//! runs copies and sorts only its own rows.
 
-/// Run whose rows are taken to lie evenly between two times, both included. Times ascend in the read direction.
+/// A run whose rows are assumed to be spread evenly from `near` to `far`, inclusive. Times ascend in the read
+/// direction.
 #[derive(Clone, Copy, Debug)]
 pub struct Extent {
     pub near: i64,
@@ -8,7 +10,8 @@ pub struct Extent {
     pub bytes: u64,
 }
 
-/// First time behind about `bytes` of the rows that lie from `first` to `last`. `None` if they are not more than that.
+/// Returns the exclusive end time of a part that starts at `first` and holds about `bytes` of rows, found by
+/// binary search. Returns `None` if the part would reach `last`, so that it takes all remaining rows.
 pub fn end_of_part(extents: &[Extent], first: i64, last: i64, bytes: u64) -> Option<i64> {
     let bytes_until = |end: i64| -> f64 {
         let share = |extent: &Extent| {

@@ -89,7 +89,8 @@ impl Condition {
     /// The numbers at which the result of [`Condition::holds_for`] changes, if the condition compares numbers.
     pub fn comparisons(&self) -> Option<Comparisons> {
         let Self::Quantity(_, op, quantity) = self else { return None };
-        // A constant that a float cannot hold lies beyond all numbers that the readers give, also when it is rounded.
+        // A constant that is too large for an exact float exceeds every number that the readers return, even
+        // after rounding. So the conversion does not change any result.
         let (reader, constant) = match *quantity {
             Quantity::Number(number) => (FLOATS, number),
             Quantity::DurationNs(ns) => (DURATIONS, ns as f64),

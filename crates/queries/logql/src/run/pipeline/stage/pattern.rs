@@ -114,6 +114,8 @@ impl PatternMatcher {
         for (at, piece) in self.pieces.iter().enumerate() {
             let Piece::Literal(literal) = piece else { continue };
             match literal.find(rest) {
+                // A leading literal must start the text. Any other literal follows a capture, which needs at
+                // least one byte.
                 Some(position) if (at == 0) == (position == 0) => {
                     rest = &rest[position + literal.needle().len()..];
                 }
@@ -121,6 +123,7 @@ impl PatternMatcher {
             }
         }
         let ends_with_capture = matches!(self.pieces.last(), Some(Piece::Capture(_)));
+        // A final capture needs at least one byte, and a final literal must end the text.
         ends_with_capture != rest.is_empty()
     }
 }

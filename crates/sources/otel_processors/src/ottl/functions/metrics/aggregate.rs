@@ -53,6 +53,8 @@ fn function<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>) -> Result<&'stati
     })
 }
 
+/// Applies `change` to each point of the metric, groups the points by `key_of`, and merges each group into
+/// one point with `function`.
 fn aggregate<'a>(
     call: &Call,
     ctx: &mut EvalContext<'_, 'a>,
@@ -80,7 +82,11 @@ fn aggregate<'a>(
     Ok(NIL)
 }
 
-/// Fields that points must have in common.
+/// Builds the key that is equal for points that can be merged.
+///
+/// It consists of the sorted attributes, the time and, for delta temporality, the start time. A histogram
+/// adds its bounds (field 7). An exponential histogram adds its scale (6) and the offsets of its positive (8)
+/// and negative (9) buckets.
 fn key_of(point: &mut Record<'_>, kind: u32, is_delta: bool) -> Vec<u8> {
     let mut sorted = Record::new(&RESOURCE);
     sorted.attributes_mut().clone_from(point.attributes());
@@ -164,6 +170,10 @@ fn combined(numbers: &[Number], function: &str) -> Option<Number> {
 }
 
 /// Adds `other` to `merged`. Both must have the same bounds, or the same scale and offsets.
+///
+/// In both kinds of point, OTLP field 4 is the count and 5 is the sum. A histogram has its bucket counts in
+/// field 6. An exponential histogram has its zero count in field 7, and its positive and negative buckets in
+/// 8 and 9.
 pub fn add_histogram(merged: &mut Record<'_>, other: &mut Record<'_>, kind: u32) {
     let count = merged.number(4).saturating_add(other.number(4));
     merged.set_field(4, Some(FieldContent::Fixed64(count)));

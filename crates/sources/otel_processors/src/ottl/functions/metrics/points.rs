@@ -5,7 +5,7 @@ use model::varint;
 use model::varint::{unzigzag, zigzag};
 use wire::protobuf::{FieldReader, FieldValue, put_bytes, put_message, put_varint};
 
-/// Fields with the points of each type.
+/// The field numbers in an OTLP `Metric` of the data of each metric type.
 pub const GAUGE: u32 = 5;
 pub const SUM: u32 = 7;
 pub const HISTOGRAM: u32 = 9;
@@ -74,7 +74,7 @@ pub fn set_float(point: &mut Record<'_>, number: u32, value: f64) {
     point.set_field(number, Some(FieldContent::Fixed64(value.to_bits())));
 }
 
-/// Repeated numbers of eight bytes, packed or not.
+/// Reads a repeated field of 64-bit values, whether it is packed or not.
 pub fn fixed_values(point: &mut Record<'_>, number: u32) -> Vec<u64> {
     let mut values = Vec::new();
     for content in point.all_fields(number) {
@@ -94,7 +94,8 @@ pub fn set_fixed_values(point: &mut Record<'_>, number: u32, values: impl Iterat
     point.set_field(number, (!packed.is_empty()).then(|| FieldContent::Bytes(packed.into())));
 }
 
-/// Changes numbers of eight bytes in the messages of a repeated field: `change` gets the number of the field and the bits.
+/// Rewrites the fixed 64-bit fields of each message in the repeated field `number`. `change` receives a
+/// field's number and bits, and returns the new bits, or `None` to keep them.
 pub fn change_messages(point: &mut Record<'_>, number: u32, change: impl Fn(u32, u64) -> Option<u64>) {
     let messages: Vec<Vec<u8>> = point
         .all_fields(number)

@@ -12,7 +12,7 @@ use std::fmt;
 /// Deepest nesting of elements.
 const DEPTH_MAX: usize = 200;
 
-/// The document itself, around its first element.
+/// The index of the document node, which is the parent of the top-level elements.
 pub const ROOT: usize = 0;
 
 /// Content of a node.
@@ -180,7 +180,7 @@ impl Tree {
 
     /// Adds the content of another document to a node.
     pub fn insert(&mut self, node: usize, other: &Self) {
-        // The other document itself is left out.
+        // The root of `other` is not copied, so its node `i` gets the index `first + i`.
         let first = self.nodes.len() - 1;
         let places = |children: &[usize]| children.iter().map(|child| first + child).collect::<Vec<_>>();
         let copy = |inner: &Node| Node { content: inner.content.clone(), children: places(&inner.children) };
@@ -222,7 +222,7 @@ impl Tree {
         }
     }
 
-    /// Text at a place: an element with its tags, others by their content.
+    /// Returns the value of a matched attribute or text node, or the XML of any other matched node.
     pub fn text_of(&self, found: &Match) -> String {
         match found {
             Match::Attribute(node, name) => match &self.nodes[*node].content {

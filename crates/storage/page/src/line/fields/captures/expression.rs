@@ -68,8 +68,9 @@ fn find_pattern(elements: &Elements<'_>, pieces: &[PatternPiece]) -> Result<Piec
     Ok(ranges)
 }
 
-/// Only finds a match at the first place where one can start, because that is certain to be the leftmost one. This is the first
-/// occurrence of the text that the expression begins with, or else the start of the line.
+/// Locates the pieces of a regular expression. It only tries the first place where a match can start, because
+/// a match there is certain to be the leftmost one. That place is the first occurrence of the text that the
+/// expression begins with, or else the start of the line.
 fn find_regexp(elements: &Elements<'_>, pieces: &[RegexpPiece]) -> Result<PieceRanges, Unproven> {
     let front_until = |end: usize| Vec::from_iter(std::iter::once(0..end));
     let start = match pieces.first() {
