@@ -1,7 +1,9 @@
 //! The record that a statement runs on, together with its enclosing records.
 
 use super::call::Expression;
-use super::path::{Access, IntegerEncoding, Path, RecordLevel};
+use super::path::{
+    Access, DOUBLE_FIELD, INT_FIELD, IntegerEncoding, Path, RecordLevel, VALUE_DOUBLE, VALUE_INT,
+};
 use super::value::{NIL, Value};
 use crate::data::{Attributes, FieldContent, Record, attribute, checked, put_value, set_attribute};
 use base::{Error, Result};
@@ -148,9 +150,7 @@ fn field<'a>(record: &mut Record<'a>, access: Access) -> Value<'a> {
         Access::Int(numbers, wire) => match (numbers[form], wire) {
             (0, _) => NIL,
             (number, IntegerEncoding::ZigZag) => Value::int(unzigzag(record.number(number))),
-            // A number point (whose attributes are field 7) has either an integer in field 6 or a double in
-            // field 4. The absent one is nil.
-            (6, _) if record.kind().attributes == 7 && record.field(6).is_none() => NIL,
+            _ if access == VALUE_INT && record.field(INT_FIELD).is_none() => NIL,
             (number, _) => Value::int(record.number(number) as i64),
         },
         Access::Float(numbers) => match record.field(numbers[form]) {
@@ -266,20 +266,9 @@ fn set_field<'a>(record: &mut Record<'a>, access: Access, value: Value<'a>) -> R
             let Value::Any(AnyValue::String(text)) = value else { return Err(wrong(&value)) };
             (if let Access::Text(number) = access { number } else { TRACE_STATE }, FieldContent::Bytes(text))
         }
-        Access::Int(numbers, wire) => {
-            let value = int(&value)?;
-            // The integer (field 6) and the double (field 4) of a number point exclude each other, so setting
-            // one removes the other.
-            if numbers[0] == 6 {
-                record.set_field(4, None);
-            }
-            (numbers[form], integer(wire, value))
-        }
+        Access::Int(numbers, wire) => (numbers[form], integer(wire, int(&value)?)),
         Access::Float(numbers) => {
             let Value::Any(AnyValue::Double(value)) = value else { return Err(wrong(&value)) };
-            if numbers[0] == 4 {
-                record.set_field(6, None);
-            }
             (numbers[form], FieldContent::Fixed64(value.to_bits()))
         }
         Access::Time(numbers) => (numbers[form], FieldContent::Fixed64(int(&value)? as u64)),
@@ -317,6 +306,11 @@ fn set_field<'a>(record: &mut Record<'a>, access: Access, value: Value<'a>) -> R
     };
     if number == 0 {
         return Err(Error::invalid("points of this type do not have the field"));
+    }
+    match access {
+        VALUE_INT => record.set_field(DOUBLE_FIELD, None),
+        VALUE_DOUBLE => record.set_field(INT_FIELD, None),
+        _ => {}
     }
     record.set_field(number, Some(content));
     Ok(())

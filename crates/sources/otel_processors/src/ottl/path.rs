@@ -77,6 +77,12 @@ const fn int(number: u32, wire: IntegerEncoding) -> Access {
     Access::Int([number; 4], wire)
 }
 
+/// The two forms of a number point's value. A point has only one of them.
+pub const VALUE_DOUBLE: Access = Access::Float([DOUBLE_FIELD, 0, 0, 0]);
+pub const VALUE_INT: Access = Access::Int([INT_FIELD, 0, 0, 0], IntegerEncoding::Fixed64);
+pub const DOUBLE_FIELD: u32 = 4;
+pub const INT_FIELD: u32 = 6;
+
 const RESOURCE: &[(&str, Access)] =
     &[("attributes", Access::Attributes), ("dropped_attributes_count", int(2, IntegerEncoding::Varint))];
 const SCOPE: &[(&str, Access)] = &[
@@ -148,8 +154,8 @@ const POINT: &[(&str, Access)] = &[
     ("time_unix_nano", int(3, IntegerEncoding::Fixed64)),
     ("start_time", Access::Time([2; 4])),
     ("time", Access::Time([3; 4])),
-    ("value_double", Access::Float([4, 0, 0, 0])),
-    ("value_int", Access::Int([6, 0, 0, 0], IntegerEncoding::Fixed64)),
+    ("value_double", VALUE_DOUBLE),
+    ("value_int", VALUE_INT),
     ("flags", Access::Int([8, 10, 10, 8], IntegerEncoding::Varint)),
     ("count", Access::Int([0, 4, 4, 4], IntegerEncoding::Fixed64)),
     ("sum", Access::Float([0, 5, 5, 5])),
@@ -227,7 +233,7 @@ impl Context {
         is_visible.then(|| named.own_place())
     }
 
-    fn own_place(self) -> (RecordLevel, &'static [(&'static str, Access)]) {
+    pub(super) fn own_place(self) -> (RecordLevel, &'static [(&'static str, Access)]) {
         match self {
             Self::Resource => (RecordLevel::Resource, RESOURCE),
             Self::Scope => (RecordLevel::Scope, SCOPE),

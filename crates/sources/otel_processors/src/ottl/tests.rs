@@ -394,6 +394,31 @@ fn fields_of_spans_and_points_can_be_set() {
 }
 
 #[test]
+fn a_statement_changes_only_the_field_that_it_sets() {
+    let records = [(Context::Log, &LOG), (Context::Span, &SPAN)];
+    for (context, kind) in records.into_iter().chain(POINTS.iter().map(|kind| (Context::DataPoint, kind))) {
+        let paths = context.own_place().1.iter().map(|(path, _)| path);
+        for (path, value) in paths.flat_map(|path| ["2", "2.5", "\"a\""].map(|value| (path, value))) {
+            let Ok(statement) = Statement::parse(&format!("set({path}, {value})"), context) else { continue };
+            let (mut resource, mut scope, mut record) =
+                (Record::new(&RESOURCE), Record::new(&SCOPE), Record::new(kind));
+            let (numbers, marker) = (1..=16, FieldContent::Fixed32(77));
+            numbers.clone().for_each(|number| record.set_field(number, Some(marker.clone())));
+            let mut ctx = EvalContext { scope: Some(&mut scope), ..EvalContext::new(&mut resource, NOW_NS) };
+            *(if context == Context::DataPoint { &mut ctx.inner } else { &mut ctx.item }) = Some(&mut record);
+            let changes_max = match statement.run(&mut ctx) {
+                Err(_) => 0,
+                // One form of a point's value replaces the other.
+                Ok(_) if path.starts_with("value_") => 2,
+                Ok(_) => 1,
+            };
+            let changed = Vec::from_iter(numbers.filter(|number| record.field(*number) != Some(&marker)));
+            assert!(changed.len() <= changes_max, "set({path}, {value}) changes the fields {changed:?}");
+        }
+    }
+}
+
+#[test]
 fn wrong_statements_are_refused_with_their_text() {
     for (text, context, reason) in [
         ("drop()", Context::Log, "\"drop\""),
