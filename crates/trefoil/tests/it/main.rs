@@ -23,6 +23,7 @@ mod aliases;
 mod amazon;
 mod backups;
 mod bucket_moves;
+mod canary;
 mod chaos;
 mod clients;
 mod cluster;

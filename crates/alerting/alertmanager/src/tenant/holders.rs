@@ -93,9 +93,7 @@ pub enum Request {
     /// A peer pushes its updates.
     Tell(Knowledge),
     /// A peer requests what the holder has learned since this time, measured on the holder's clock.
-    Ask {
-        since_ns: i64,
-    },
+    Ask { since_ns: i64 },
 }
 
 /// State that holders exchange: rule groups, posted alerts, notification log entries and claims.
