@@ -44,7 +44,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use texts::Formatter;
 
-/// Time for a request without a setting.
+/// Timeout of a request if the receiver configures none.
 const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Message, client and memory for a notification.
@@ -183,7 +183,7 @@ macro_rules! integrations {
             /// # Errors
             /// [`base::ErrorKind::Invalid`] if a value is missing in both.
             pub fn complete(&mut self, global: &GlobalConfig, author: Author) -> Result<()> {
-                // A list that was read has room for four of these large values.
+                // Deserialisation reserves room for at least four elements, and these are large.
                 $(self.$key.shrink_to_fit();)*
                 $(for (at, config) in self.$key.iter_mut().enumerate() {
                     if let Err(error) = complete(config, global, author) {
@@ -243,7 +243,9 @@ impl CommonOptions {
         Self { author, problem: HttpClient::check(&options).err().map(|error| error.to_string()), options }
     }
 
-    /// The settings of the client for `receiver`, which may have `own` options, and the problem with them if it is tolerated.
+    /// Returns the HTTP client settings for `receiver`, from its `own` options or else the global ones.
+    /// Invalid options or receiver settings are an error, with two exceptions: [`Author::StoredTenant`] gets
+    /// the error's text beside the settings, and [`Author::Reader`] ignores it.
     fn client(
         &self,
         receiver: &dyn Receiver,
@@ -256,7 +258,7 @@ impl CommonOptions {
             None => self.problem.clone().map_or(Ok(()), |problem| Err(Error::invalid(problem))),
         };
         let problem = match (checked.and_then(|()| receiver.check()), self.author) {
-            // A placeholder is no usable key.
+            // A reader sees placeholders instead of secrets, and these cannot pass the checks.
             (Ok(()), _) | (Err(_), Author::Reader) => None,
             (Err(error), Author::StoredTenant) => Some(error.to_string()),
             (Err(error), Author::Operator | Author::Tenant) => return Err(error),
@@ -267,7 +269,8 @@ impl CommonOptions {
     }
 }
 
-/// The environment names the proxy where `options` do not. That holds for tenants too: it is the operator's way out of the network.
+/// Uses the proxy from the environment unless `options` name one. This also applies to tenants' receivers,
+/// because that proxy may be the only way out of the operator's network.
 fn options_of(options: &ClientOptions) -> Arc<ClientOptions> {
     Arc::new(ClientOptions { proxy_from_environment: true, ..options.clone() })
 }
@@ -380,7 +383,8 @@ impl Integration {
     }
 }
 
-/// The secret `text`, or that in `file` if there is one. Receivers read files only here, so only by a path of this type.
+/// Returns the secret in `file` if one is configured, and otherwise `text`. Receivers read files only through
+/// this function, so every file that they read is named by a [`LocalPath`].
 fn secret(text: &Secret, file: &LocalPath) -> Result<String> {
     network::secret(text.reveal(), file)
 }

@@ -16,7 +16,8 @@ use tokio::sync::watch;
 
 /// Running consumers.
 pub struct Consumers {
-    /// Each consumer holds a receiver until it has ended.
+    /// Tells the consumers to stop. Each task stays subscribed until it ends, so `shutdown` can wait for all
+    /// of them.
     stop: watch::Sender<bool>,
 }
 

@@ -18,6 +18,9 @@ use tokio::sync::{Semaphore, watch};
 /// at a time.
 const REPORTS_MAX: usize = 4;
 
+/// The retention period that deletes nothing.
+const FOR_EVER: Period = Period(0);
+
 /// Makes the reports.
 pub struct RetentionReporter {
     config: watch::Receiver<Arc<Config>>,
@@ -27,6 +30,16 @@ pub struct RetentionReporter {
     pins: Arc<pins::PinStore>,
     admitted: Semaphore,
     turn: tokio::sync::Mutex<()>,
+}
+
+/// The settings for which a report is made.
+struct Settings {
+    config: Config,
+    /// The retention that this node is configured with, which the report shows.
+    of_node: Arc<RuntimeLimits>,
+    /// The limits on age and on size that the nodes agree on, which decide what is deleted.
+    limits: TenantLimits,
+    sizes: SizeLimits,
 }
 
 impl RetentionReporter {
@@ -41,25 +54,50 @@ impl RetentionReporter {
         Self { config, limits, agreed, bucket, pins, admitted, turn }
     }
 
-    /// Returns the configuration, this node's runtime limits, and the tenant and size limits that decide what
-    /// is deleted. If `proposed` is set, they are the ones that would apply if all nodes used it.
-    fn settings(
-        &self,
-        proposed: &Retention,
-    ) -> Result<(Config, Arc<RuntimeLimits>, TenantLimits, SizeLimits)> {
+    /// Returns the settings in force, or, if `proposed` is set, those that would apply if all nodes used it.
+    fn settings(&self, proposed: &Retention) -> Result<Settings> {
         let mut config = Config::clone(&self.config.borrow());
         if !proposed.is_set() {
-            let (limits, sizes) = (self.limits.enforced(), self.limits.size_limits());
-            return Ok((
-                config,
-                self.limits.clone(),
-                self.agreed.limits(limits),
-                self.agreed.size_limits(sizes)(),
-            ));
+            let agreed_sizes = self.agreed.size_limits(self.limits.size_limits());
+            let limits = self.agreed.limits(self.limits.enforced());
+            return Ok(Settings { config, of_node: self.limits.clone(), limits, sizes: agreed_sizes() });
         }
         apply(proposed, &mut config);
-        let own = RuntimeLimits::open(&config).map_err(|error| Error::invalid(format!("{error:#}")))?;
-        Ok((config, own.clone(), own.enforced(), own.size_limits()()))
+        let of_node = RuntimeLimits::open(&config).map_err(|error| Error::invalid(format!("{error:#}")))?;
+        let (limits, read_sizes) = (of_node.enforced(), of_node.size_limits());
+        Ok(Settings { config, of_node, limits, sizes: read_sizes() })
+    }
+
+    async fn signal_report(
+        &self,
+        settings: &Settings,
+        signal: Signal,
+        now_ns: i64,
+    ) -> Result<SignalRetention> {
+        let preview = store::preview_retention(
+            &self.bucket,
+            signal,
+            (&settings.config, &settings.limits, settings.sizes.block_bytes[signal]),
+            query::parse_row_selector,
+            Some(&*self.pins),
+            now_ns,
+        )
+        .await?;
+        let configured = settings.of_node.watch_retention().borrow().clone();
+        let limit = RetentionLimit {
+            age: PerSignal::from(configured.defaults.periods)[signal],
+            size: ByteSize(PerSignal::from(configured.size_bytes)[signal]),
+        };
+        let selector_rules = configured.defaults.streams.iter().filter(|rule| rule.signal == signal.name());
+        Ok(SignalRetention {
+            signal: signal.name(),
+            retention: limit.to_string(),
+            selector_rules: selector_rules.count(),
+            stored_bytes: preview.stored_bytes,
+            oldest_ms: preview.oldest_ns.map(|ns| ns / MS_NS),
+            bytes_in_a_year: preview.bytes_in_a_year,
+            expired: preview.expired.into_iter().map(expired_data).collect(),
+        })
     }
 }
 
@@ -68,6 +106,7 @@ fn apply(proposed: &Retention, config: &mut Config) {
     let Config { limits_config: limits, compactor, .. } = config;
     let was_enabled = std::mem::replace(&mut compactor.retention_enabled, true);
     compactor.retention_free_space = proposed.free_space.unwrap_or(compactor.retention_free_space);
+    // The age and the size of logs, metrics and traces, in the order of `Retention::by_signal`.
     let places = [
         (&mut limits.retention_period, &mut compactor.logs_retention_size),
         (&mut limits.compactor_blocks_retention_period, &mut compactor.blocks_retention_size),
@@ -77,7 +116,8 @@ fn apply(proposed: &Retention, config: &mut Config) {
         if let Some(limit) = limit {
             (*age, *size) = (limit.age, limit.size);
         } else if !was_enabled {
-            *age = Period(0);
+            // This age had no effect while retention was off, and must not begin to delete data now.
+            *age = FOR_EVER;
         }
     }
 }
@@ -96,44 +136,17 @@ impl ReportRetention for RetentionReporter {
             };
             let _admitted = self.admitted.try_acquire().map_err(busy)?;
             let _turn = self.turn.lock().await;
-            let (config, own, limits, sizes) = self.settings(proposed)?;
-            let (own, now_ns) = (own.watch_retention().borrow().clone(), self.bucket.clock().confirmed_ns());
+            let (settings, now_ns) = (self.settings(proposed)?, self.bucket.clock().confirmed_ns());
             let mut signals = Vec::new();
             for signal in Signal::ALL {
-                let (settings, parse) =
-                    ((&config, &limits, sizes.block_bytes[signal]), query::parse_row_selector);
-                let preview = store::preview_retention(
-                    &self.bucket,
-                    signal,
-                    settings,
-                    parse,
-                    Some(&*self.pins),
-                    now_ns,
-                )
-                .await?;
-                let limit = RetentionLimit {
-                    age: PerSignal::from(own.defaults.periods)[signal],
-                    size: ByteSize(PerSignal::from(own.size_bytes)[signal]),
-                };
-                signals.push(SignalRetention {
-                    signal: signal.name(),
-                    retention: limit.to_string(),
-                    selector_rules: own
-                        .defaults
-                        .streams
-                        .iter()
-                        .filter(|rule| rule.signal == signal.name())
-                        .count(),
-                    stored_bytes: preview.stored_bytes,
-                    oldest_ms: preview.oldest_ns.map(|ns| ns / MS_NS),
-                    bytes_in_a_year: preview.bytes_in_a_year,
-                    expired: preview.expired.into_iter().map(expired_data).collect(),
-                });
+                signals.push(self.signal_report(&settings, signal, now_ns).await?);
             }
+            let Settings { config, of_node, sizes, .. } = settings;
+            let tenants_with_overrides = of_node.watch_retention().borrow().overrides.len();
             Ok(RetentionReport {
                 signals,
                 free_space_bytes: sizes.free_bytes,
-                tenants_with_overrides: own.overrides.len(),
+                tenants_with_overrides,
                 interval_seconds: store::rewriting_interval(&config).ns() / SECOND_NS,
                 notes: if proposed.is_set() { Vec::new() } else { self.agreed.notes() },
             })

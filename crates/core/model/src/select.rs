@@ -133,7 +133,8 @@ pub enum FollowEvent {
     Missed(u64),
 }
 
-/// A step in erasing earlier rows from the WALs of all nodes. Every node finishes a step before any node begins the next one.
+/// A step in emptying the WALs of all nodes before a deletion. Every node finishes a step before any node begins
+/// the next one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum EraseStep {
     /// Starts new files for the copies of other nodes' rows that arrive from now on.
@@ -214,7 +215,8 @@ pub trait Operate: Send + Sync {
         Box::pin(std::future::ready(Ok(PlannedDeletion { rows: 0, run: self.delete(deletion) })))
     }
 
-    /// Runs one step of erasing earlier rows from the WALs. After the last step, these rows exist only in blocks.
+    /// Runs one step of emptying the WALs. After the last step, the rows that arrived before the first step exist
+    /// only in blocks.
     fn erase_logs(&self, step: EraseStep) -> BoxFuture<'_, Result<()>> {
         let _ = step;
         Box::pin(std::future::ready(Ok(())))

@@ -19,7 +19,7 @@ pub struct DnsSource {
 }
 
 impl DnsSource {
-    /// Names of `config`.
+    /// Creates a source that finds targets by looking up the DNS names in `config`.
     ///
     /// # Errors
     /// [`base::ErrorKind::Invalid`] without names, for an unknown type, and without a port if the records have none.

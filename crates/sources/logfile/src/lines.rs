@@ -87,7 +87,7 @@ impl<'a> LineReader<'a> {
         replace_lone_returns(&mut self.buffer[self.start..]);
     }
 
-    /// Whether the next line can be returned without waiting for input.
+    /// Whether the buffer holds a complete line, which can be returned without waiting for input.
     pub fn has_line(&self) -> bool {
         memchr::memchr(b'\n', &self.buffer[self.start..]).is_some()
     }

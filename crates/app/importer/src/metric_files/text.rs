@@ -14,7 +14,7 @@ use wire::exposition::labels::series_labels;
 use wire::exposition::text::{Decoder, Dialect};
 use wire::exposition::{Description, ExpositionVisitor, Sample, SampleValue};
 
-/// First bytes of a compressed file.
+/// The gzip magic number. A file that begins with it is decompressed and read as OpenMetrics.
 const GZIP_BEGIN: [u8; 2] = [0x1f, 0x8b];
 
 /// Longest line.

@@ -4,7 +4,8 @@ use super::objects::LEFT_OUT;
 use crate::effect::{KeyEffect, ignored, not_needed, refused, used_as};
 use crate::walk::Table;
 
-/// Places in the values of Loki's charts that are sections of its configuration. A later one wins.
+/// Pairs of a path in the Helm values of Loki's charts and the path in Loki's configuration that it sets, where
+/// "" is the root. Later entries override earlier ones.
 pub const LOKI_SECTIONS: &[(&str, &str)] = &[
     ("loki.config", ""),
     ("loki.auth_enabled", "auth_enabled"),
@@ -61,10 +62,10 @@ pub const LOKI_SECTIONS: &[(&str, &str)] = &[
     ("loki.structuredConfig", ""),
 ];
 
-/// Places in the values of Mimir's chart that are sections of its configuration. A later one wins.
+/// Like [`LOKI_SECTIONS`], for Mimir's chart.
 pub const MIMIR_SECTIONS: &[(&str, &str)] = &[("mimir.config", ""), ("mimir.structuredConfig", "")];
 
-/// Places in the values of the chart `tempo` that are sections of its configuration. A later one wins.
+/// Like [`LOKI_SECTIONS`], for the chart `tempo`.
 pub const TEMPO_SECTIONS: &[(&str, &str)] = &[
     ("config", ""),
     ("tempo.multitenancyEnabled", "multitenancy_enabled"),
@@ -81,7 +82,7 @@ pub const TEMPO_SECTIONS: &[(&str, &str)] = &[
     ("tempo.structuredConfig", ""),
 ];
 
-/// Places in the values of the chart `tempo-distributed` that are sections of its configuration. A later one wins.
+/// Like [`LOKI_SECTIONS`], for the chart `tempo-distributed`.
 pub const TEMPO_DISTRIBUTED_SECTIONS: &[(&str, &str)] = &[
     ("config", ""),
     ("multitenancyEnabled", "multitenancy_enabled"),

@@ -29,27 +29,25 @@ pub async fn restore(
         return Ok(Vec::new());
     };
     let file = TokenFile::new(config.token_file());
-    let mut known = revoked_hashes(state.newest_documents()).await?;
-    known.extend(file.read()?.into_iter().map(|token| token.sha256));
-    let mut missing: Vec<Token> = TokenFile::new("of the backup".into()).parse(text)?;
-    missing.retain(|token| !known.contains(&token.sha256));
-
-    let origin = state.installation();
-    // `origin` is the ID of the installation that was backed up. `is_own_storage` says that the storage
-    // belongs to that installation, and `is_repeated` that an earlier restore has marked the storage.
-    let is_own_storage = origin.is_some() && stored_id(storage).await?.as_deref() == origin;
-    let is_repeated = read_storage_mark(storage).await?.is_some() || replaces(storage, origin).await?;
-    let is_named = !config.trefoil.token_file.is_empty();
-    // The nodes of a cluster share the tokens of their files through the storage.
-    if missing.is_empty() || config.is_cluster_node() && !is_named && (is_own_storage || is_repeated) {
+    let missing = missing_tokens(state, text, &file).await?;
+    let installation_id = state.installation();
+    let is_original_storage =
+        installation_id.is_some() && stored_id(storage).await?.as_deref() == installation_id;
+    let was_restored_before =
+        read_storage_mark(storage).await?.is_some() || replaces(storage, installation_id).await?;
+    let is_file_configured = !config.trefoil.token_file.is_empty();
+    // The nodes of a cluster share the tokens of their default files through the storage.
+    let gets_tokens_from_storage =
+        config.is_cluster_node() && !is_file_configured && (is_original_storage || was_restored_before);
+    if missing.is_empty() || gets_tokens_from_storage {
         return Ok(Vec::new());
     }
     let disk = DiskNote::read(Path::new(&config.common.path_prefix));
-    let is_new_host = !disk.zip(origin).is_some_and(|(disk, origin)| disk.has(origin));
-    // The operator maintains a file that the configuration names.
-    let is_maintained = is_named && file.path().exists();
-    let may_add =
-        is_new_host && !is_maintained && !is_repeated && (is_copy || is_own_storage || options.replaces);
+    let is_new_host = !disk.zip(installation_id).is_some_and(|(disk, id)| disk.has(id));
+    let is_maintained_by_operator = is_file_configured && file.path().exists();
+    // In all other cases, the backup is added to another installation, which its tokens must not open.
+    let continues_installation = is_copy || is_original_storage || options.replaces;
+    let may_add = is_new_host && !is_maintained_by_operator && !was_restored_before && continues_installation;
     let outcome = if may_add { Outcome::Added } else { Outcome::Withheld };
     let change = |token: &Token| Change { outcome, tenant: None, noun: "token", name: token.name.clone() };
     let changes = missing.iter().map(change).collect();
@@ -57,6 +55,16 @@ pub async fn restore(
         base::task::run_blocking(move || file.add_missing(missing)).await?;
     }
     Ok(changes)
+}
+
+/// Returns the tokens in `backed_up`, the text of the backup's token file, that are neither in `file` nor revoked.
+async fn missing_tokens(state: &State, backed_up: &str, file: &TokenFile) -> Result<Vec<Token>> {
+    let mut known = revoked_hashes(state.newest_documents()).await?;
+    known.extend(file.read()?.into_iter().map(|token| token.sha256));
+    // This file has no path, so errors name it as "the file of tokens of the backup".
+    let mut tokens = TokenFile::new("of the backup".into()).parse(backed_up)?;
+    tokens.retain(|token| !known.contains(&token.sha256));
+    Ok(tokens)
 }
 
 /// The hashes of the tokens that were revoked over the API, but may still be in a file.

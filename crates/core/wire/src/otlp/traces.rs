@@ -24,7 +24,7 @@ use model::trace::ScopeSpans;
 use std::borrow::Cow;
 use std::sync::Arc;
 
-/// A decoded request.
+/// The accepted and the rejected spans of one push. The Jaeger and Zipkin decoders return this type too.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct DecodedTraces {
     /// Spans grouped by resource and scope. A resource and scope may have several groups.

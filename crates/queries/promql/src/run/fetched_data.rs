@@ -55,7 +55,8 @@ impl FetchedData {
         self.subqueries.push((node, collected));
     }
 
-    /// Adds the result of the call `node`.
+    /// Stores the result of the function call `node`, which was evaluated shard by shard, for
+    /// [`Self::sharded_call`] to return.
     pub fn add_sharded_call(&mut self, node: NodeId, result: ShardedResult) {
         self.sharded_calls.push((node, result));
     }

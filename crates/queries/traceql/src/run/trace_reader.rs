@@ -46,7 +46,8 @@ pub(super) struct TraceReader<'a> {
     other_operands: Vec<Vec<Prefilter>>,
     /// Number of candidates that lack one of these operands.
     dropped: u64,
-    /// The largest number of traces in a batch for which the memory suffices, as far as is known.
+    /// Current limit on the traces of a batch. It falls when a batch exceeds the memory, and doubles after
+    /// each batch that fits.
     batch_len_max: usize,
     /// Candidates that were deferred because their batch did not fit into memory.
     postponed: VecDeque<TraceId>,
@@ -69,10 +70,12 @@ impl<'a> TraceReader<'a> {
         let mut other_operands = required_prefilters(pipeline);
         // With a limit, batches are small and most candidates match, so testing the other operands first does not pay.
         let are_worth_testing = other_operands.len() > 1 && rare.is_none() && limit_hint.is_none();
+        if !are_worth_testing {
+            other_operands.clear();
+        }
         other_operands.retain(|operand| {
-            are_worth_testing
-                && !operand.contains(&Prefilter::default())
-                && passes.iter().all(|(_, tested)| tested != operand)
+            let matches_all = operand.contains(&Prefilter::default());
+            !matches_all && passes.iter().all(|(_, tested)| tested != operand)
         });
         let prefilters = passes.iter_mut().flat_map(|(_, prefilters)| prefilters);
         prefilters.for_each(|prefilter| prefilter.predicates.extend(rare.clone()));
@@ -110,6 +113,7 @@ impl<'a> TraceReader<'a> {
 
     /// Adds candidates that the passes may not find. They are read in this order.
     pub fn add(&mut self, ids: Vec<TraceId>) -> Result<()> {
+        // Candidates are read newest first. Descending times before all real ones keep the order of `ids`.
         self.candidates.add((i64::MIN..).zip(ids.into_iter().rev()).collect())
     }
 
@@ -143,13 +147,18 @@ impl<'a> TraceReader<'a> {
     /// Drops the traces that have no span, at any time, for one of the other operands. Does nothing if there are too many ids for the key
     /// indexes.
     async fn keep_with_other_operands(&mut self, ids: &mut Vec<TraceId>) -> Result<()> {
-        let ((tolerant, missing), count) = (self.fetcher.tolerant(), ids.len());
-        for mut prefilters in self.other_operands.iter().filter(|_| count <= tolerant.lookups_max).cloned() {
+        let (tolerant_fetcher, missing_data) = self.fetcher.tolerant();
+        let count = ids.len();
+        if count > tolerant_fetcher.lookups_max {
+            return Ok(());
+        }
+        for mut prefilters in self.other_operands.iter().cloned() {
             let keys = Predicate::Keys(ids.iter().copied().collect());
             prefilters.iter_mut().for_each(|prefilter| prefilter.predicates.push(keys.clone()));
-            let mut candidates = Candidates::new(&tolerant, vec![(TimeRange::ALL, prefilters)], None);
+            let mut candidates = Candidates::new(&tolerant_fetcher, vec![(TimeRange::ALL, prefilters)], None);
             let found = KeySet::from_iter(candidates.next_batch(usize::MAX).await?);
-            if missing.reasons().is_empty() {
+            // If some data could not be read, it may have the operand of a trace that was not found.
+            if missing_data.reasons().is_empty() {
                 ids.retain(|id| found.contains(id));
             }
         }

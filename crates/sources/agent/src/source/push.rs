@@ -30,7 +30,7 @@ const RETRY_PAUSE: Duration = Duration::from_secs(5);
 /// Time to wait for requests in flight when the port is closed. Slower requests continue in the background
 /// while the process lives.
 const END_TIMEOUT: Duration = Duration::from_secs(2);
-/// Header with the tenant.
+/// Header in which clients of Loki, Mimir and Tempo name their tenant. An empty value counts as absent.
 pub const TENANT_HEADER: &str = "x-scope-orgid";
 
 /// A push whose body was read and decompressed.

@@ -18,8 +18,9 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::time::Instant;
 use tokio::task::JoinHandle;
 
-/// A part takes at most this many bytes, and this fraction of the memory for compaction.
+/// Largest size of a part.
 pub const PART_BYTES_MAX: u64 = 16 << 20;
+/// A part also takes at most the memory for compaction divided by this number.
 const PART_SHARE: u64 = 32;
 /// Maximum number of blocks that are read for a new index, so that work is stored from time to time.
 const NEW_BLOCKS_MAX: usize = 1024;
@@ -34,8 +35,8 @@ impl Engine {
         (self.memory.merge_bytes / PART_SHARE).min(PART_BYTES_MAX) as usize
     }
 
-    /// Reads the first of `metas`, as many as the memory allows, takes them, and writes their index. Returns `None` if the
-    /// bucket refuses to read all of them.
+    /// Takes as many blocks from `metas` as the memory allows, and writes one index for them. Skips the blocks
+    /// that the bucket refuses to return, and returns `None` if no block is left.
     pub(super) async fn index_blocks(
         &self,
         tenant: &Tenant,
@@ -67,7 +68,8 @@ impl Engine {
         self.write_index_of_blocks(tenant, blocks, mode).await.map(Some)
     }
 
-    /// Reads a block with one request and past the caches, which queries need.
+    /// Reads the keys of a block with one request. It bypasses the caches, so that it evicts nothing that
+    /// queries need. If the signal has no keys in its rows, only the tail is read, and no page is scanned.
     async fn read_block_index(&self, meta: &BlockMeta, mode: CompactionMode) -> Result<BlockIndex> {
         let needs_rows = BlockKeys::needs_rows(self.signal);
         let (object, tail) = if needs_rows {
@@ -157,7 +159,7 @@ impl Engine {
         self.put_manifest(index, manifest, summary).await
     }
 
-    /// Puts the label summary and then the manifest, with which the index exists.
+    /// Uploads the label summary and then the manifest. The manifest is last because it makes the index visible.
     async fn put_manifest(
         &self,
         index: Arc<KeyIndex>,
@@ -236,7 +238,7 @@ impl Engine {
         })
     }
 
-    /// Runs `job` on the compute threads. In the background it then pauses as long.
+    /// Runs `job` on the compute threads. Background compaction then pauses for as long as the job took.
     pub(crate) async fn work<T: Send + 'static>(
         &self,
         mode: CompactionMode,

@@ -135,7 +135,7 @@ impl Tree {
         self.nested_sets[at]
     }
 
-    /// Number of children of the span at `at`.
+    /// Number of direct children of the span with index `at`, which is the value of TraceQL's child count.
     pub fn child_count(&self, at: usize) -> usize {
         self.child_counts[at]
     }

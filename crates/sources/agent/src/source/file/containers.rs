@@ -17,7 +17,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-/// Labels by which rules recognise containers and their streams.
+/// Labels that give relabel rules a container's id and its output stream (`stdout` or `stderr`).
 pub(super) const ID: &str = "__meta_docker_container_id";
 const STREAM: &str = "__meta_docker_container_log_stream";
 

@@ -72,37 +72,48 @@ impl Exporter {
     }
 
     /// Updates the scrape targets to the exporter's current pods. Returns a description of where its series
-    /// come from; `None` if they are not being collected. Unless the agent already generates the series
-    /// itself (`are_made`), a pod that has not been scraped yet counts as working, because the previous
-    /// leader's samples are still valid.
+    /// come from, or `None` if they are not being collected.
     pub fn follow(
         &mut self,
         scraper: &Scraper,
         config: &KubernetesStateConfig,
-        are_made: bool,
+        agent_makes_series: bool,
     ) -> Option<String> {
-        let slices = self.slices.all();
         let is_monitored =
-            !slices.is_empty() && self.monitors.as_ref().is_some_and(|all| !all.all().is_empty());
-        let mut addresses: BTreeSet<&String> = slices.iter().flat_map(|slice| &slice.addresses).collect();
-        // A dual-stack Service lists each pod twice, so IPv6 addresses are used only if there is no IPv4
-        // address.
-        let has_ipv4 = addresses.iter().any(|address| !address.starts_with('['));
-        addresses.retain(|address| !is_monitored && address.starts_with('[') != has_ipv4);
-        if !addresses.iter().copied().eq(&self.scraped) {
-            self.scraped = addresses.into_iter().cloned().collect();
-            if let Err(error) = scraper.apply(&GlobalConfig::default(), &[job(config, &self.scraped)]) {
-                tracing::warn!(%error, "cannot scrape {NAME}");
-                self.scraped.clear();
-            }
-        }
+            !self.slices.all().is_empty() && self.monitors.as_ref().is_some_and(|all| !all.all().is_empty());
         if is_monitored {
+            self.scrape(scraper, config, Vec::new());
             return Some(format!("{NAME}, by its ServiceMonitor"));
         }
+        self.scrape(scraper, config, self.pod_addresses());
         let targets: Vec<_> = scraper.status().into_iter().flat_map(|job| job.active).collect();
         let count = |health| targets.iter().filter(|target| target.health == health).count();
-        let is_awaited = !are_made && count(Health::Down) < self.scraped.len();
-        (count(Health::Up) > 0 || is_awaited).then(|| format!("{NAME} at {}", self.scraped.join(", ")))
+        // Unless the agent already makes the series itself, a pod that has not been scraped yet counts as
+        // working, because the previous leader's samples are still valid.
+        let may_still_answer = !agent_makes_series && count(Health::Down) < self.scraped.len();
+        (count(Health::Up) > 0 || may_still_answer).then(|| format!("{NAME} at {}", self.scraped.join(", ")))
+    }
+
+    /// Returns the sorted addresses of the exporter's pods. A dual-stack Service lists each pod twice, so IPv6
+    /// addresses are used only if there is no IPv4 address.
+    fn pod_addresses(&self) -> Vec<String> {
+        let slices = self.slices.all();
+        let all: BTreeSet<&String> = slices.iter().flat_map(|slice| &slice.addresses).collect();
+        let (ipv6, ipv4): (Vec<String>, Vec<String>) =
+            all.into_iter().cloned().partition(|address| address.starts_with('['));
+        if ipv4.is_empty() { ipv6 } else { ipv4 }
+    }
+
+    /// Makes `addresses` the targets of the scraper.
+    fn scrape(&mut self, scraper: &Scraper, config: &KubernetesStateConfig, addresses: Vec<String>) {
+        if addresses == self.scraped {
+            return;
+        }
+        self.scraped = addresses;
+        if let Err(error) = scraper.apply(&GlobalConfig::default(), &[job(config, &self.scraped)]) {
+            tracing::warn!(%error, "cannot scrape {NAME}");
+            self.scraped.clear();
+        }
     }
 }
 
