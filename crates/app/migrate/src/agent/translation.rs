@@ -336,8 +336,8 @@ impl Translation {
 /// Returns the index that each client has in older disk buffers. There, OTLP exporters of different signals
 /// share a client if they differ only in their transport.
 ///
-/// Those releases compared URLs with variables as they were written, so clients are grouped only if
-/// `has_literal_urls` is true.
+/// The releases that wrote these buffers compared URLs with their variables unexpanded, so clients are grouped
+/// only if `has_literal_urls` is true.
 fn former_places(clients: &[&mut Map<String, Value>], has_literal_urls: bool) -> Vec<usize> {
     const ACCESS: [&str; 7] =
         ["headers", "tls_config", "proxy_url", "basic_auth", "authorization", "oauth2", "sigv4"];
