@@ -209,7 +209,8 @@ pub struct ServiceSummary {
 #[derive(Clone, Debug, Default, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Trend {
-    /// The value over the last [`Report::recent_seconds`] of the range, or since the start of a newer service.
+    /// The value over the last [`Report::recent_seconds`] of the range. The rates of a newer service cover
+    /// only the time since its start.
     pub recent: Option<f64>,
     /// At most 60 evenly spaced values over the range.
     pub values: Vec<f64>,

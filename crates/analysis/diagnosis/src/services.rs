@@ -18,13 +18,9 @@ pub fn summaries(system: &System<'_>) -> Vec<ServiceSummary> {
 
 fn summary(system: &System<'_>, node: &Node) -> ServiceSummary {
     let (timeline, requests, first) = (&system.timeline, &node.requests, system.first_step());
-    let recent = recent_steps(timeline, node);
-    let trend = |is_known, figure: &dyn Fn(Range<usize>) -> f64| {
-        if is_known { trend(timeline, recent.clone(), figure) } else { Trend::default() }
-    };
     let rate = |counts: &[f64]| {
         // Time before the first data, and time whose data has not arrived yet, would lower the rate.
-        trend(!counts.is_empty(), &|steps| {
+        trend(timeline, !counts.is_empty(), steps_of_recent_rate(timeline, node), &|steps| {
             let end =
                 if steps.start < timeline.settled { steps.end.min(timeline.settled) } else { steps.end };
             let steps = steps.start.max(first)..end;
@@ -32,7 +28,9 @@ fn summary(system: &System<'_>, node: &Node) -> ServiceSummary {
         })
     };
     let share = |hits: &[f64], counts: &[f64]| {
-        trend(!counts.is_empty(), &|steps| total(hits, &steps) / total(counts, &steps))
+        trend(timeline, !counts.is_empty(), timeline.present(), &|steps| {
+            total(hits, &steps) / total(counts, &steps)
+        })
     };
     let mut durations = vec![Vec::new(); timeline.steps];
     if node.p95_seconds.is_empty() {
@@ -54,22 +52,31 @@ fn summary(system: &System<'_>, node: &Node) -> ServiceSummary {
         has_spans: node.is_instrumented() && requests.queries.is_empty(),
         requests_per_second: rate(&count),
         failed_share: share(&requests.failed, &count),
-        p95_seconds: trend(node.is_instrumented(), &p95),
+        p95_seconds: trend(timeline, node.is_instrumented(), timeline.present(), &p95),
         lines_per_second: rate(&node.lines),
         error_line_share: share(&node.error_lines, &node.lines),
     }
 }
 
-/// Returns the last five minutes, or the time since the service has started if that is shorter.
-fn recent_steps(timeline: &Timeline, node: &Node) -> Range<usize> {
+/// Returns the last five minutes, or the whole steps since the service has started if these are fewer. The step
+/// in which it started is left out, because the service ran for only a part of it.
+fn steps_of_recent_rate(timeline: &Timeline, node: &Node) -> Range<usize> {
     let present = timeline.present();
     let activity = timeline.sum([&node.requests.count, &node.requests.strays, &node.lines]);
-    let is_busy = total(&activity, &present) >= START_EVENTS_MIN;
-    if is_busy { first_step(&activity).max(present.start)..present.end } else { present }
+    let since_start = (first_step(&activity) + 1).max(present.start)..present.end;
+    if total(&activity, &since_start) >= START_EVENTS_MIN { since_start } else { present }
 }
 
 /// Computes `figure` for the `recent` steps, and for evenly spaced parts of the range.
-fn trend(timeline: &Timeline, recent: Range<usize>, figure: &dyn Fn(Range<usize>) -> f64) -> Trend {
+fn trend(
+    timeline: &Timeline,
+    is_known: bool,
+    recent: Range<usize>,
+    figure: &dyn Fn(Range<usize>) -> f64,
+) -> Trend {
+    if !is_known {
+        return Trend::default();
+    }
     let (start, steps) = (timeline.range_start, timeline.steps - timeline.range_start);
     let points = steps.min(POINTS_MAX);
     let values =

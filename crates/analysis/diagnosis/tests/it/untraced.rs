@@ -607,8 +607,12 @@ fn the_recent_rate_of_a_service_does_not_depend_on_when_it_started() {
         let report = diagnose(&system(&[], vec![new, serving("old", 0.0, 0.05)], Vec::new()));
         report.services[0].requests_per_second.recent.unwrap()
     };
-    for steps_ago in 1..=STEPS {
-        assert_eq!(recent_rate(jump(0.0, STEPS - steps_ago, 30.0)), 2.0, "started {steps_ago} steps ago");
+    for start in 0..STEPS - 1 {
+        for share_of_first_step in [0.1, 0.5, 1.0] {
+            let mut count = jump(0.0, start, 30.0);
+            count[start] *= share_of_first_step;
+            assert_eq!(recent_rate(count), 2.0, "started in the step {start}");
+        }
     }
-    assert_eq!(recent_rate(jump(0.0, STEPS - 1, 3.0)), 0.01, "a rarely used service has not just started");
+    assert_eq!(recent_rate(jump(0.0, STEPS - 2, 3.0)), 0.02, "a rarely used service has not just started");
 }
