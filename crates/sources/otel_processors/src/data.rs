@@ -67,6 +67,16 @@ pub struct ScopeGroup<'a> {
 /// Number and value of a field.
 pub type Field<'a> = (u32, FieldContent<'a>);
 
+/// Names of the span kinds, indexed by their numbers.
+pub const KIND_NAMES: [&str; 6] = [
+    "SPAN_KIND_UNSPECIFIED",
+    "SPAN_KIND_INTERNAL",
+    "SPAN_KIND_SERVER",
+    "SPAN_KIND_CLIENT",
+    "SPAN_KIND_PRODUCER",
+    "SPAN_KIND_CONSUMER",
+];
+
 /// Value of a field by its wire type.
 #[derive(Clone, Debug, PartialEq)]
 pub enum FieldContent<'a> {

@@ -2,7 +2,7 @@
 
 use super::call::Expression;
 use super::path::{
-    Access, DOUBLE_FIELD, INT_FIELD, IntegerEncoding, Path, RecordLevel, VALUE_DOUBLE, VALUE_INT,
+    Access, DOUBLE_FIELD, INT_FIELD, IntegerEncoding, KIND_FIELD, Path, RecordLevel, VALUE_DOUBLE, VALUE_INT,
 };
 use super::value::{NIL, Value};
 use crate::data::{Attributes, FieldContent, Record, attribute, checked, put_value, set_attribute};
@@ -174,6 +174,10 @@ fn field<'a>(record: &mut Record<'a>, access: Access) -> Value<'a> {
                 Value::Any(AnyValue::String(body.into_text()))
             }
         }
+        Access::KindName(names) => {
+            let name = names.get(record.number(KIND_FIELD) as usize).unwrap_or(&"");
+            Value::Any(AnyValue::String(name.as_bytes().into()))
+        }
         Access::StatusCode => Value::int(status(record).0 as i64),
         Access::StatusMessage => Value::Any(AnyValue::String(status(record).1)),
         Access::MetricType => {
@@ -285,6 +289,12 @@ fn set_field<'a>(record: &mut Record<'a>, access: Access, value: Value<'a>) -> R
             let mut out = Vec::new();
             put_value(&mut out, &value.into_any());
             (BODY, FieldContent::Bytes(out.into()))
+        }
+        Access::KindName(names) => {
+            let Value::Any(AnyValue::String(text)) = &value else { return Err(wrong(&value)) };
+            // As in the Collector, any other name sets the kind to "unspecified".
+            let kind = names.iter().position(|name| name.as_bytes() == &**text).unwrap_or(0);
+            (KIND_FIELD, FieldContent::Varint(kind as u64))
         }
         Access::StatusCode => (STATUS, with_status(int(&value)? as u64, &status(record).1)),
         Access::StatusMessage => match value {

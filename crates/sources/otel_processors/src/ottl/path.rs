@@ -1,6 +1,7 @@
 //! Paths such as `resource.attributes["host.name"]`, resolved to the fields of records.
 
 use super::call::Expression;
+use crate::data::KIND_NAMES;
 use base::{Error, Result};
 use wire::otlp::value::AnyValue;
 
@@ -47,6 +48,8 @@ pub enum Access {
     Body,
     BodyText,
     TraceState,
+    /// The kind of a span as one of these names, which are indexed by the kind's number.
+    KindName(&'static [&'static str; 6]),
     StatusCode,
     StatusMessage,
     MetricType,
@@ -83,6 +86,9 @@ pub const VALUE_INT: Access = Access::Int([INT_FIELD, 0, 0, 0], IntegerEncoding:
 pub const DOUBLE_FIELD: u32 = 4;
 pub const INT_FIELD: u32 = 6;
 
+/// Field of a span that has its kind.
+pub const KIND_FIELD: u32 = 6;
+
 const RESOURCE: &[(&str, Access)] =
     &[("attributes", Access::Attributes), ("dropped_attributes_count", int(2, IntegerEncoding::Varint))];
 const SCOPE: &[(&str, Access)] = &[
@@ -112,7 +118,12 @@ const LOG: &[(&str, Access)] = &[
 const SPAN: &[(&str, Access)] = &[
     ("attributes", Access::Attributes),
     ("name", Access::Text(5)),
-    ("kind", int(6, IntegerEncoding::Varint)),
+    ("kind", int(KIND_FIELD, IntegerEncoding::Varint)),
+    (
+        "kind.string",
+        Access::KindName(&["Unspecified", "Internal", "Server", "Client", "Producer", "Consumer"]),
+    ),
+    ("kind.deprecated_string", Access::KindName(&KIND_NAMES)),
     ("trace_id", Access::Id(1, 16)),
     ("trace_id.string", Access::IdText(1, 16)),
     ("span_id", Access::Id(2, 8)),

@@ -419,6 +419,25 @@ fn a_statement_changes_only_the_field_that_it_sets() {
 }
 
 #[test]
+fn the_kind_of_a_span_is_a_number_and_has_two_names() {
+    let (mut resource, mut scope, mut span) =
+        (Record::new(&RESOURCE), Record::new(&SCOPE), Record::new(&SPAN));
+    let mut ctx = EvalContext {
+        scope: Some(&mut scope),
+        item: Some(&mut span),
+        ..EvalContext::new(&mut resource, NOW_NS)
+    };
+    for text in [
+        r#"set(span.kind.string, "Client") where span.kind.string == "Unspecified""#,
+        r#"set(kind.deprecated_string, "SPAN_KIND_PRODUCER") where kind == SPAN_KIND_CLIENT"#,
+        r#"set(name, kind.string) where kind.deprecated_string == "SPAN_KIND_PRODUCER""#,
+    ] {
+        Statement::parse(text, Context::Span).unwrap().run(&mut ctx).unwrap();
+    }
+    assert_eq!((span.number(6), &*span.text(5)), (4, &b"Producer"[..]));
+}
+
+#[test]
 fn wrong_statements_are_refused_with_their_text() {
     for (text, context, reason) in [
         ("drop()", Context::Log, "\"drop\""),

@@ -2,7 +2,7 @@
 
 use super::settings::Settings;
 use crate::connectors::span;
-use crate::data::{Kind, LOG, METRIC, Record, SPAN, attribute};
+use crate::data::{KIND_NAMES, Kind, LOG, METRIC, Record, SPAN, attribute};
 use crate::ottl::value_text;
 use base::{Error, Result};
 use model::go_regex::GoRegex;
@@ -20,15 +20,6 @@ const LOG_SEVERITY_TEXT: u32 = 3;
 const SEVERITY_UNSPECIFIED: u64 = 0;
 /// Kind of a span that has none, and of items that are not spans.
 const KIND_UNSPECIFIED: usize = 0;
-/// Names of the span kinds, indexed by their numbers.
-const KIND_NAMES: [&str; 6] = [
-    "SPAN_KIND_UNSPECIFIED",
-    "SPAN_KIND_INTERNAL",
-    "SPAN_KIND_SERVER",
-    "SPAN_KIND_CLIENT",
-    "SPAN_KIND_PRODUCER",
-    "SPAN_KIND_CONSUMER",
-];
 
 /// The processor whose configuration is read, which decides the key names of the conditions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
