@@ -99,6 +99,8 @@
 {#snippet overview()}
   {#if rule.health === 'err'}
     <p class="callout" data-tone="error">The rule cannot be evaluated: {rule.lastError}</p>
+  {:else if rule.lastError && !rule.blind?.length}
+    <p class="callout" data-tone="warn">Warning: {rule.lastError}</p>
   {/if}
   {#each rule.blind ?? [] as { summary }, at (at)}<p class="callout" data-tone="warn">{summary}</p>{/each}
   {#if mutedBy}

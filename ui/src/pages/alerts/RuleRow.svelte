@@ -55,8 +55,9 @@
   <td class={['name', { effect: isEffect }]}>
     <div class="row wrap">
       <button class="row-title cut">{rule.name || 'Unnamed'}</button>
-      {#if rule.health === 'err'}<span class="badge" data-tone="error" title={rule.lastError}>
-          Evaluation fails
+      {#if rule.health === 'err'}<span class="badge" data-tone="error" title={rule.lastError}> Evaluation fails </span>
+      {:else if rule.lastError && !rule.blind?.length}<span class="badge" data-tone="warn" title={rule.lastError}>
+          Warning
         </span>{/if}
       {#if rule.blind?.length}<span class="badge" data-tone="warn" title={rule.blind[0]?.summary}>Blind</span>{/if}
       {#if isLost}<span class="badge" data-tone="warn">Reaches nobody</span>{/if}
