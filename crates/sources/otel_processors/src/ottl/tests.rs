@@ -420,6 +420,12 @@ fn a_statement_changes_only_the_field_that_it_sets() {
 
 #[test]
 fn the_kind_of_a_span_is_a_number_and_has_two_names() {
+    let statements = [
+        r#"set(span.kind.string, "Client") where span.kind.string == "Unspecified""#,
+        r#"set(kind.deprecated_string, "SPAN_KIND_PRODUCER") where kind == SPAN_KIND_CLIENT"#,
+        r#"set(name, kind.string) where kind.deprecated_string == "SPAN_KIND_PRODUCER""#,
+    ]
+    .map(|text| Statement::parse(text, Context::Span).unwrap());
     let (mut resource, mut scope, mut span) =
         (Record::new(&RESOURCE), Record::new(&SCOPE), Record::new(&SPAN));
     let mut ctx = EvalContext {
@@ -427,13 +433,7 @@ fn the_kind_of_a_span_is_a_number_and_has_two_names() {
         item: Some(&mut span),
         ..EvalContext::new(&mut resource, NOW_NS)
     };
-    for text in [
-        r#"set(span.kind.string, "Client") where span.kind.string == "Unspecified""#,
-        r#"set(kind.deprecated_string, "SPAN_KIND_PRODUCER") where kind == SPAN_KIND_CLIENT"#,
-        r#"set(name, kind.string) where kind.deprecated_string == "SPAN_KIND_PRODUCER""#,
-    ] {
-        Statement::parse(text, Context::Span).unwrap().run(&mut ctx).unwrap();
-    }
+    statements.iter().for_each(|statement| statement.run(&mut ctx).unwrap());
     assert_eq!((span.number(6), &*span.text(5)), (4, &b"Producer"[..]));
 }
 
