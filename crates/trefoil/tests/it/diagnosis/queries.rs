@@ -14,9 +14,16 @@ pub async fn check_facts(findings: &[Value], get: impl AsyncFn(&str, &[(&str, &s
     let mut mismatches = Vec::new();
     for fact in &facts {
         let (text, query) = (fact["text"].as_str().unwrap(), fact["query"]["text"].as_str().unwrap());
-        let [start, end] = ["startMs", "endMs"].map(|name| (fact[name].as_i64().unwrap() / 1000).to_string());
+        let language = fact["query"]["language"].as_str().unwrap();
+        // Steps end at any millisecond, and a single line may lie in the last fraction of a second. Only
+        // Tempo's API needs whole seconds.
+        let [start, end] = ["startMs", "endMs"].map(|name| fact[name].as_f64().unwrap() / 1e3);
+        let [start, end] = match language {
+            "traceql" => [start.floor(), end.ceil()].map(|seconds| format!("{seconds:.0}")),
+            _ => [start, end].map(|seconds| format!("{seconds:.3}")),
+        };
         let range = [("start", &*start), ("end", &*end), ("limit", "5000")];
-        let (path, name) = match fact["query"]["language"].as_str().unwrap() {
+        let (path, name) = match language {
             "traceql" => ("/api/search", "q"),
             "logql" => ("/loki/api/v1/query_range", "query"),
             _ => ("/api/v1/query_range", "query"),
