@@ -21,7 +21,7 @@ const RULES = [
     labels: { severity: 'critical' },
     annotations: { summary: 'Payments fail for <b>many</b> customers' },
   },
-  { alert: 'Quiet', expr: 'count_over_time({service_name="payment"}[1h]) == 0' },
+  { alert: 'Quiet', expr: 'count_over_time({service_name="payment"} |= "bank" [1h]) == 0' },
   { alert: 'Broken', expr: `vector(1) + on () (${of('a')} or ${of('b')})` },
 ]
 
@@ -122,6 +122,7 @@ test('the keyboard opens and closes the panel, links open it, and warnings are i
   await page.goto(`${url}/ui/alerts?alert=prometheus/web/shop/Quiet`)
   await rulePanel(page, 'Quiet').getByText('Normal').waitFor()
   await rulePanel(page, 'Quiet').getByText('this condition never holds').waitFor()
+  await page.getByRole('button', { name: 'Rules 4' }).click()
   await ruleRow(page, 'Quiet').getByText('Warning', { exact: true }).waitFor()
   await page.goto(`${url}/ui/alerts?alert=posted/Gone`)
   await page.getByText('The alert of this link has ended').waitFor()
