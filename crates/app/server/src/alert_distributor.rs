@@ -33,8 +33,8 @@ const REQUEST_BYTES: usize = 2 << 20;
 enum Delivery {
     /// A report of a rule group's state, or a part of such a report.
     State(Request),
-    /// Alerts that end at their end time unless they are sent again.
-    Expiring(Vec<PostedAlert>),
+    /// A built-in alert, which ends at its end time unless it is sent again.
+    Expiring(PostedAlert),
 }
 
 #[derive(Clone)]
@@ -65,7 +65,12 @@ impl AlertDistributor {
 
     /// Fires a built-in `alert`, which links to `url`, for the time range `time_ns`.
     pub fn raise(&self, tenant: &Tenant, alert: PostedAlert, url: &str, time_ns: Range<i64>) {
-        self.distribute(tenant, vec![built_in_message(alert, url, time_ns)], None, true);
+        if !self.may_send() {
+            return;
+        }
+        let Some(message) = self.labels.apply(built_in_message(alert, url, time_ns)) else { return };
+        self.send_to_external(tenant, std::slice::from_ref(&message));
+        self.send_to_holders(tenant, vec![Delivery::Expiring(to_posted_alert(message))]);
     }
 
     /// Whether this node holds the alerts of `tenant`, or no node does.
@@ -90,52 +95,23 @@ impl AlertDistributor {
         self.service.for_tenant(tenant).firing_since_ns(&relabelled.texts.labels)
     }
 
-    /// Sends `messages` to external Alertmanagers and to the tenant's holders. If `expires` is true, the
-    /// holders get them as expiring alerts. Otherwise the holders get `state`, with the messages attached to
-    /// its alerts.
-    fn distribute(
-        &self,
-        tenant: &Tenant,
-        messages: Vec<AlertMessage>,
-        state: Option<GroupState>,
-        expires: bool,
-    ) {
+    fn may_send(&self) -> bool {
         // An evaluation that began before the clock jumped would send end times that have already passed. The
         // ruler that takes over sends the alerts again.
-        if !self.rulers.alerting.is_on() || self.rulers.has_wrong_clock() {
-            return;
-        }
-        // An alert is identified by its labels before relabelling and by the time at which it fired. This key
-        // links each relabelled message to its record in `state`.
-        let occurrence =
-            |message: &AlertMessage| (AlertId::of(&message.texts.labels), Some(message.starts_ns));
-        // The texts stay empty if relabelling drops the alert.
-        let empty = Arc::<PostedAlert>::default();
-        let mut texts =
-            BTreeMap::from_iter(messages.iter().map(|message| (occurrence(message), empty.clone())));
-        let relabel = |message| Some((occurrence(&message), self.labels.apply(message)?));
-        let (occurrences, messages): (Vec<_>, Vec<_>) = messages.into_iter().filter_map(relabel).unzip();
+        self.rulers.alerting.is_on() && !self.rulers.has_wrong_clock()
+    }
+
+    /// Sends the relabelled `messages` to external Alertmanagers.
+    fn send_to_external(&self, tenant: &Tenant, messages: &[AlertMessage]) {
         match &self.notifier {
-            Some(notifier) => notifier.send(tenant, &messages),
+            Some(notifier) => notifier.send(tenant, messages),
             None if messages.is_empty() => {}
             None => self.warn_without_receiver(tenant),
         }
-        let alerts: Vec<_> = messages.into_iter().map(to_posted_alert).collect();
-        let deliveries: Arc<[Delivery]> = match state {
-            _ if expires => {
-                let count_max = 1 + REQUEST_BYTES / alerts.iter().map(PostedAlert::bytes).max().unwrap_or(1);
-                alerts.chunks(count_max).map(|part| Delivery::Expiring(part.to_vec())).collect()
-            }
-            Some(mut state) => {
-                texts.extend(occurrences.into_iter().zip(alerts.into_iter().map(Arc::new)));
-                for (id, record) in state.rules.values_mut().flat_map(|rule| &mut rule.alerts) {
-                    record.message = texts.get(&(*id, record.fired_ns)).cloned();
-                }
-                state.header.ruler = self.rulers.own_name().to_string();
-                report_in_parts(state).map(Delivery::State).collect()
-            }
-            None => return,
-        };
+    }
+
+    fn send_to_holders(&self, tenant: &Tenant, deliveries: Vec<Delivery>) {
+        let deliveries: Arc<[Delivery]> = deliveries.into();
         for holder in self.rulers.holders(tenant) {
             base::task::spawn_job(
                 "alerts_to_holder",
@@ -165,17 +141,41 @@ impl AlertDistributor {
 }
 
 impl AlertSink for AlertDistributor {
+    /// Sends `messages` to external Alertmanagers. The tenant's holders get `state`, with the messages attached
+    /// to its alerts.
     fn send(&self, tenant: &Tenant, messages: Vec<AlertMessage>, state: Option<GroupState>) {
-        self.distribute(tenant, messages, state, self.rulers.has_earlier_release());
+        if !self.may_send() {
+            return;
+        }
+        // An alert is identified by its labels before relabelling and by the time at which it fired. This key
+        // links each relabelled message to its record in `state`.
+        let occurrence =
+            |message: &AlertMessage| (AlertId::of(&message.texts.labels), Some(message.starts_ns));
+        // The texts stay empty if relabelling drops the alert.
+        let empty = Arc::<PostedAlert>::default();
+        let mut texts =
+            BTreeMap::from_iter(messages.iter().map(|message| (occurrence(message), empty.clone())));
+        let relabel = |message| Some((occurrence(&message), self.labels.apply(message)?));
+        let (occurrences, messages): (Vec<_>, Vec<_>) = messages.into_iter().filter_map(relabel).unzip();
+        self.send_to_external(tenant, &messages);
+
+        let Some(mut state) = state else { return };
+        let alerts = messages.into_iter().map(to_posted_alert).map(Arc::new);
+        texts.extend(occurrences.into_iter().zip(alerts));
+        for (id, record) in state.rules.values_mut().flat_map(|rule| &mut rule.alerts) {
+            record.message = texts.get(&(*id, record.fired_ns)).cloned();
+        }
+        state.header.ruler = self.rulers.own_name().to_string();
+        self.send_to_holders(tenant, report_in_parts(state).map(Delivery::State).collect());
     }
 
     /// Asks the tenant's holders for their copies of the state of `group`, and merges them. The flag says
-    /// whether any holder's copy is known to be complete. While the cluster has a node of an earlier release,
-    /// no holder is asked, and the empty state counts as complete.
+    /// whether any holder's copy is known to be complete.
     fn recall<'a>(&'a self, group: &'a GroupKey, names: Vec<String>) -> BoxFuture<'a, (GroupState, bool)> {
         Box::pin(async move {
-            let (mut state, mut is_whole) = (GroupState::default(), self.rulers.has_earlier_release());
-            let holders = if is_whole { Vec::new() } else { self.rulers.holders(&group.tenant) };
+            let mut state = GroupState::default();
+            let mut is_whole = false;
+            let holders = self.rulers.holders(&group.tenant);
             let request = Request::Recall(group.encode(), names);
             let ask = |holder| {
                 tokio::time::timeout(EVALUATION_WAIT, self.rulers.ask(holder, &group.tenant, &request))
@@ -222,11 +222,11 @@ async fn deliver(rulers: Arc<Rulers>, holder: Arc<str>, tenant: Tenant, deliveri
     while let [delivery, later @ ..] = rest {
         let result = match delivery {
             Delivery::State(request) => rulers.ask(&holder, &tenant, request).await.map(drop),
-            Delivery::Expiring(alerts) => rulers.post(&holder, &tenant, alerts.clone()).await,
+            Delivery::Expiring(alert) => rulers.post(&holder, &tenant, alert.clone()).await,
         };
         match (result, delivery) {
             (Ok(()), _) => rest = later,
-            // The holder has accepted the other alerts, and would reject these again.
+            // The holder would reject the alert again.
             (Err(error), Delivery::Expiring(_))
                 if matches!(error.kind(), ErrorKind::Limit | ErrorKind::Invalid) =>
             {

@@ -456,17 +456,16 @@ impl AlertmanagerState {
     /// An open incident keeps its key.
     fn incident(&self, target: &Target<'_>, message: &Message) -> (String, bool) {
         let open = self.state.lock().log.incident(&target.key(message));
-        // Earlier releases derive the key with another hash and spelling. Use theirs for an open incident
-        // without a stored key, and while the cluster contains such a release.
-        let is_for_earlier_release = open.is_some() || self.environment.cluster.has_earlier_release();
-        let (stored, has_own_key) = open.unwrap_or((String::new(), target.receiver != message.receiver));
-        if !stored.is_empty() {
-            return (stored, has_own_key);
-        }
-        let person = has_own_key.then_some(target.receiver);
-        if is_for_earlier_release {
+        if let Some((stored, has_own_key)) = open {
+            if !stored.is_empty() {
+                return (stored, has_own_key);
+            }
+            // An entry of the log without a key stands for one with another hash and spelling.
+            let person = has_own_key.then_some(target.receiver);
             return (incident_key(&message.group_key, person, xxh3_hex), has_own_key);
         }
+        let has_own_key = target.receiver != message.receiver;
+        let person = has_own_key.then_some(target.receiver);
         let sent_key = self.state.lock().setup().config.route.sent_group_key(&message.group_key);
         (incident_key(sent_key.as_ref().unwrap_or(&message.group_key), person, sha256_hex), has_own_key)
     }

@@ -56,11 +56,6 @@ pub trait Cluster: Send + Sync {
         Box::pin(ready(Err(Error::bug(format!("{peer} is no peer")))))
     }
 
-    /// Whether a node of an earlier release may have to resolve the incidents that this one opens.
-    fn has_earlier_release(&self) -> bool {
-        false
-    }
-
     /// Finds out why a rule group has not been evaluated for `silent_ns`.
     fn fate<'a>(&'a self, _group: &'a Header, _silent_ns: i64) -> BoxFuture<'a, GroupFate> {
         Box::pin(ready(GroupFate::Unknown))

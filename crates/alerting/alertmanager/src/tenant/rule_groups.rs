@@ -224,8 +224,8 @@ impl State {
         for change @ Change { after, .. } in &changes {
             self.rule_groups.index_event(&key, change);
             let ended = self.rule_groups.count(change).map(|message| alert_of(after, message, false, now_ns));
-            // Resolve only an open-ended alert. A ruler of an earlier release may have taken the alert over,
-            // with messages that expire.
+            // Resolve only an open-ended alert. A limit may have rejected the alert of the rule, and another
+            // sender may have one with the same labels.
             let is_own =
                 |ended: &Alert| self.alerts.get(&ended.labels).is_some_and(|own| own.ends_ns == NO_END_NS);
             alerts.extend(ended.filter(is_own).map(|alert| (alert, false)));

@@ -19,7 +19,6 @@ use cluster::transport::{self, Service, Transport as _};
 use cluster::{Members, fitness};
 use config::Config;
 use futures_util::future::BoxFuture;
-use label_access::{Policy, Provenance};
 use model::Tenant;
 use rules::group::GroupSource;
 use rules::ruler::{Ability, Assignment};
@@ -66,12 +65,10 @@ pub struct Rulers {
     own: OnceLock<(Weak<Ruler>, Weak<AlertmanagerService>)>,
 }
 
-/// Returns the rulers that hold the alerts of the tenant whose work name is `work`, in rank order. A ruler of
-/// an earlier release shares no alert state, so there is only one holder while such a ruler is in the
-/// cluster.
+/// Returns the rulers that hold the alerts of the tenant whose work name is `work`, in rank order.
 pub(super) fn holders(members: &Members, work: &str) -> Vec<Arc<Member>> {
     let mut ranked = members.ranked(Role::Ruler, work);
-    ranked.truncate(if ranked.iter().all(|ruler| ruler.shares_alert_state()) { HOLDERS_MAX } else { 1 });
+    ranked.truncate(HOLDERS_MAX);
     ranked
 }
 
@@ -140,8 +137,9 @@ impl Rulers {
         }
     }
 
-    /// Sends expiring `alerts` to the node `holder`.
-    pub async fn post(&self, holder: &str, tenant: &Tenant, alerts: Vec<PostedAlert>) -> Result<()> {
+    /// Sends an expiring `alert` to the node `holder`.
+    pub async fn post(&self, holder: &str, tenant: &Tenant, alert: PostedAlert) -> Result<()> {
+        let alerts = vec![alert];
         if self.members.view().is_own(holder) {
             return self.own()?.1.put(tenant, alerts);
         }
@@ -209,13 +207,8 @@ impl Assignment for Rulers {
             let Some(rank) = ranked.iter().position(|ruler| ruler.name == self.own_name()) else {
                 return false;
             };
-            for (at, ruler) in ranked[..rank].iter().enumerate() {
-                let ability = match ruler.shares_alert_state() {
-                    true => self.ability_of(&ruler.name, group).await.unwrap_or(Ability::Lacking),
-                    // A ruler of an earlier release evaluates exactly the groups for which it ranks first.
-                    false if at == 0 => Ability::Able,
-                    false => Ability::Lacking,
-                };
+            for ruler in &ranked[..rank] {
+                let ability = self.ability_of(&ruler.name, group).await.unwrap_or(Ability::Lacking);
                 failing += usize::from(ability == Ability::Failing);
                 if ability == Ability::Able || failing == EVALUATORS_MAX {
                     return false;
@@ -268,19 +261,11 @@ impl Cluster for Rulers {
         })
     }
 
-    fn has_earlier_release(&self) -> bool {
-        self.members.with_role(Role::Ruler).iter().any(|ruler| !ruler.shares_alert_state())
-    }
-
     fn fate<'a>(&'a self, header: &'a Header, silent_ns: i64) -> BoxFuture<'a, GroupFate> {
         Box::pin(async move {
             let (Ok(group), Ok((ruler, _))) = (decode::<GroupKey>(header.key.as_bytes()), self.own()) else {
                 return GroupFate::Unknown;
             };
-            // In a cluster with an earlier release, rulers report no state, and their alerts expire instead.
-            if self.has_earlier_release() {
-                return GroupFate::Removed;
-            }
             // The interval may have been raised since the last evaluation.
             let is_not_due =
                 |own: &Arc<rules::Group>| own.key == group && silent_ns < own.interval_ns.saturating_mul(2);
@@ -321,15 +306,7 @@ impl Service for Operation {
     }
 }
 
-fn put(
-    service: &AlertmanagerService,
-    ExpiringAlerts { tenant, mut alerts }: ExpiringAlerts,
-) -> Result<Bytes> {
-    // Only rulers send these alerts. Rulers from earlier releases send no provenance, and an alert without
-    // one would count as posted.
-    for alert in &mut alerts {
-        alert.provenance.get_or_insert_with(|| Provenance::opaque(Policy::unrestricted()).into());
-    }
+fn put(service: &AlertmanagerService, ExpiringAlerts { tenant, alerts }: ExpiringAlerts) -> Result<Bytes> {
     service.put(&tenant, alerts).map(|()| Bytes::new())
 }
 
