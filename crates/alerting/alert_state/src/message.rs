@@ -21,11 +21,10 @@ pub struct PostedAlert {
     pub ends_ns: Option<i64>,
     /// Link to the rule.
     pub generator_url: String,
-    /// Value of the series of a rule's alert. Clients cannot set it, and rulers of earlier releases send none.
+    /// Value of the series of a rule's alert. Clients cannot set it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub value: Option<f64>,
     /// Service that fails, if the sender says so.
-    #[serde(default)]
     pub failure: Option<ServiceFailure>,
     /// Facts about the rule that has made the alert. Clients cannot set them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -48,14 +47,15 @@ impl PostedAlert {
 /// The failing service that an alert reports, with the services that cause the failure.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ServiceFailure {
-    /// Display name of the service. Nodes of earlier releases compare only such names, so services with the same name need
-    /// different display names.
+    /// Display name of the service. It is the key in `identities`, so services with the same name need different
+    /// display names.
     pub service: String,
     /// Services that it calls, directly or through others, and that make it fail. The nearest comes first.
     pub because_of: Vec<String>,
     /// Whether the alert notifies only if it outlives the alert of its cause, unless a route says otherwise.
     pub waits_for_cause: bool,
-    /// Name and place of each of these services as labels, by its display name. Rulers of earlier releases send none.
+    /// Name and place of each of these services as labels, by its display name. Entries of the notification log
+    /// may lack them.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub identities: BTreeMap<String, Labels>,
 }

@@ -108,7 +108,6 @@ pub struct Alert {
     #[serde(skip)]
     is_unconfirmed: bool,
     /// Service that fails, if the alert says so.
-    #[serde(default)]
     pub failure: Option<ServiceFailure>,
     /// Services that the evidence names as causes, whatever the alert says about its own service.
     #[serde(skip)]

@@ -52,7 +52,6 @@ pub struct BlindSelector {
     pub summary: String,
     /// Whether a similar name has replaced the name in the selector. Otherwise the silence may only mean that
     /// an error has stopped.
-    #[serde(default)]
     pub has_new_name: bool,
 }
 

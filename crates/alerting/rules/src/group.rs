@@ -191,8 +191,7 @@ pub struct GroupStatus {
     pub seconds: f64,
     /// Results of the rules in their order; empty before the first evaluation.
     pub rules: Vec<RuleStatus>,
-    /// [`ParsedRule::id`] of each of these rules. Rulers of earlier releases send none.
-    #[serde(default)]
+    /// [`ParsedRule::id`] of each of these rules.
     pub rule_ids: Vec<u64>,
 }
 

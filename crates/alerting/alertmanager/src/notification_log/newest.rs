@@ -102,7 +102,6 @@ pub struct OpenAlert {
 }
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-#[serde(default)]
 struct Entry {
     delegation: Option<Box<Delegation>>,
     sent_ns: i64,

@@ -93,7 +93,6 @@ pub enum Request {
 
 /// State that holders exchange: rule groups, posted alerts, notification log entries and claims.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-#[serde(default)]
 pub struct Knowledge {
     pub groups: Vec<GroupState>,
     /// Whether the holder has read all that was stored before its start.

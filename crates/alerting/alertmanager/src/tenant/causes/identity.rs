@@ -22,7 +22,7 @@ impl NamedService {
     }
 
     /// Reads the identity of the service `display_name`. Parts of the place that the ruler did not know are taken from `default`,
-    /// because most calls stay within one place. Rulers of earlier releases send only names.
+    /// because most calls stay within one place. An alert that is restored from the log may have only names.
     fn read(failure: &ServiceFailure, display_name: &str, default: &Place) -> Self {
         let sent = failure.identities.get(display_name).and_then(|labels| ServiceId::of(labels.as_ref()));
         let ServiceId { name, place } =
