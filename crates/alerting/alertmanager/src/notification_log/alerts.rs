@@ -26,10 +26,9 @@ const RESTORED_BYTES_MAX: u64 = 32 << 20;
 /// is over.
 const ENDED_MAX: usize = 100_000;
 
-/// Creates an empty entry with `status`. It is marked as a follow-up, because earlier releases ignore a
-/// follow-up that has no receiver and no fingerprints of firing alerts.
+/// Creates an empty entry with `status`.
 fn entry(status: &str) -> Notification {
-    Notification { status: status.to_owned(), is_follow_up: true, ..Notification::default() }
+    Notification { status: status.to_owned(), ..Notification::default() }
 }
 
 /// Makes the entries for some `records` of `group`. The texts of the alerts are moved to

@@ -141,8 +141,7 @@ impl Entry {
         Self {
             delegation,
             sent_ns,
-            // An unanswered notification stores its firing alerts in `resolved`, because earlier releases
-            // would take an entry with `firing` for a success.
+            // The stored form of an unanswered notification has its firing alerts in `resolved`.
             firing: numbers(if is_unanswered { &notification.resolved } else { &notification.firing }),
             is_unanswered,
             incident: notification.incident.clone(),
@@ -474,8 +473,6 @@ impl NotificationLog {
             key: NotificationKey { receiver: receiver.to_owned(), ..NotificationKey::default() },
             group_hash: format!("{:016x}", key[1]),
             status: TIMERS.to_owned(),
-            // An earlier release would take any other entry for the group's list of firing alerts, and clear its timers.
-            is_follow_up: true,
             timers: Some(Timers { ordinal, since_ns: since_ns.collect() }),
             ..Notification::default()
         })

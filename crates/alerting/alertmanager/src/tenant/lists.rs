@@ -101,9 +101,7 @@ impl StoredLists {
     pub(super) fn new(tenant: &Tenant, environment: &Environment) -> Self {
         Self(DOCUMENTS.map(|(name, kind)| {
             let name = format!("{tenant}/{name}");
-            // Earlier releases search the acknowledgements as a sorted list.
-            let frame = Frame { is_ordered_by_key: kind == ObjectKind::Acknowledgement, ..Frame::JSON_LIST };
-            let collection = Collection::new(environment.documents.clone(), &name, frame);
+            let collection = Collection::new(environment.documents.clone(), &name, Frame::JSON_LIST);
             Mutex::new(StoredList { name, collection, charge: environment.quotas.charge(tenant, kind) })
         }))
     }

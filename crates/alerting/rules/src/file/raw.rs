@@ -32,7 +32,7 @@ pub struct Group {
     pub source_tenants: Option<Vec<String>>,
     pub align_evaluation_time_on_interval: Option<bool>,
     pub rules: Option<Vec<WithLocation<Rule>>>,
-    /// The owner as JSON, which only stored groups may have. Earlier releases reject the key, so they never evaluate such a group.
+    /// The owner as JSON, which only stored groups may have.
     pub trefoil_owner: Option<String>,
     /// SLOs, whose rules follow the others.
     pub slos: Option<Vec<WithLocation<Slo>>>,
