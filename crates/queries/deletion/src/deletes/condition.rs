@@ -17,7 +17,7 @@ use traceql::SpanFilter;
 use values::NamedValues;
 
 /// The log query that removes a tenant. It selects every stream except the audit log, including streams without `service_name`, the alert
-/// history and the notification log. Earlier releases read it as just the selector before the comment.
+/// history and the notification log. Stored requests have this text, so it must not change.
 pub const WHOLE_TENANT: &str = r#"{service_name=~".+"} # the whole tenant"#;
 
 /// Rows of a tenant that match a query.

@@ -1,5 +1,5 @@
 //! Extra timestamps that a restore needs for a tenant's delete requests (`docs/internals/format/document.md`). They are in a separate
-//! document, because earlier releases reject requests with unknown keys.
+//! document, beside that of the requests.
 
 use super::{DeleteRequest, DeleteRequests, decode, encode};
 use base::Result;

@@ -108,39 +108,6 @@ async fn rows_that_arrive_after_a_request_are_kept_apart_while_it_hides_others()
     assert!(new.separation_times(Signal::Line, &tenant).unwrap().is_empty());
 }
 
-/// A request as programs of the first release read it. They reject other keys.
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-#[expect(dead_code, reason = "only the keys matter")]
-struct FirstRelease {
-    id: String,
-    query: String,
-    start_ns: i64,
-    end_ns: i64,
-    created_ns: i64,
-    finished_ns: Option<i64>,
-    deleted_rows: u64,
-}
-
-#[tokio::test]
-async fn programs_of_the_first_release_read_restored_requests() {
-    let (clock, tenant, target) = (Clock::manual(DAY_NS), Tenant::single(), Bucket::memory());
-    let (old, new) = (requests(&Bucket::memory(), &clock), requests(&target, &clock));
-    old.refresh().await.unwrap();
-    new.refresh().await.unwrap();
-    old.add(&tenant, &[(Signal::Line, QUERY)], TimeRange::ALL).await.unwrap();
-    clock.advance(HOUR_NS);
-    restore(&old, &new, &tenant).await;
-    let documents = Documents::open(&target, StateKind::DeleteRequests);
-    let document = documents.read(tenant.as_str()).await.unwrap().unwrap();
-    assert_eq!(serde_json::from_slice::<Vec<FirstRelease>>(&document.content).unwrap().len(), 1);
-
-    let another = requests(&target, &clock);
-    another.refresh().await.unwrap();
-    assert_eq!(another.all(&tenant).unwrap(), new.all(&tenant).unwrap());
-    assert_eq!(another.all(&tenant).unwrap()[0].received_until_ns(), DAY_NS);
-}
-
 #[tokio::test]
 async fn requests_apply_again_to_restored_blocks() {
     let (clock, tenant) = (Clock::manual(DAY_NS), Tenant::single());
