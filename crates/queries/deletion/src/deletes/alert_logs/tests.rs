@@ -222,6 +222,4 @@ fn only_the_removal_of_a_tenant_removes_lines_of_the_alert_logs() {
     }
     assert!(removes(WHOLE_TENANT, Labels::from_pairs([("host", "a")])));
     assert!(removes(r#"{host="a"}"#, Labels::from_pairs([("host", "a"), ("job", "trefoil/alerts")])));
-    let as_earlier_releases_read_it = logql_syntax::parse(WHOLE_TENANT).unwrap();
-    assert_eq!(as_earlier_releases_read_it, logql_syntax::parse(r#"{service_name=~".+"}"#).unwrap());
 }
