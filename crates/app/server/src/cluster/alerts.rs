@@ -296,7 +296,7 @@ impl Service for Operation {
             let (_, service) = self.1.own()?;
             match self.0 {
                 ABILITY => encode(&self.1.own_ability(&decode(&body)?)),
-                ALERTS => base::task::run_blocking(move || put(&service, decode(&body)?)).await,
+                ALERTS => base::task::run_blocking(move || put(&service, &body)).await,
                 _ => {
                     let (tenant, request) = decode(&body)?;
                     encode(&service.for_tenant(&tenant).answer(request).await)
@@ -306,8 +306,10 @@ impl Service for Operation {
     }
 }
 
-fn put(service: &AlertmanagerService, ExpiringAlerts { tenant, alerts }: ExpiringAlerts) -> Result<Bytes> {
-    service.put(&tenant, alerts).map(|()| Bytes::new())
+fn put(service: &AlertmanagerService, body: &[u8]) -> Result<Bytes> {
+    let ExpiringAlerts { tenant, alerts } = decode(body)?;
+    service.put(&tenant, alerts)?;
+    Ok(Bytes::new())
 }
 
 fn encode(value: &impl Serialize) -> Result<Bytes> {
