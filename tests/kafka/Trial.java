@@ -55,7 +55,7 @@ public final class Trial {
             limits_config: {ingestion_rate: 0, per_stream_rate_limit: 1GB, per_stream_rate_limit_burst: 1GB}
             kafka_consumers: [{%s, client_id: server, logs: {topics: ["^logs-"], encoding: raw}}]
             """.formatted(Ports.free(), Ports.free(), Ports.free(), connection("SCRAM-SHA-512")), program);
-        String agent = "server: {http_listen_address: 127.0.0.1, http_listen_port: PORT}\noutbox: {directory: DATA}\n";
+        String agent = "server: {http_listen_address: 127.0.0.1, http_listen_port: PORT}\ndisk_buffer: {directory: DATA}\n";
         int pushPort = Ports.free();
         writer = new Trefoil(folder.resolve("writer"), agent + """
             otlp: {http_port: %d}

@@ -101,15 +101,15 @@ test('a dashboard is sent by mail at its time, and when somebody asks', async ()
   visitedPages.add('dashboards')
   const [port, mails] = await mailServer()
   const at = new Date(Date.now() + 95_000).toISOString().slice(11, 16)
-  const reports = ['shop', 'missing'].map((board) => ({
-    board,
+  const reports = ['shop', 'missing'].map((dashboard) => ({
+    dashboard,
     receiver: 'anna',
-    at: board === 'shop' ? at : anHourAgo(),
+    at: dashboard === 'shop' ? at : anHourAgo(),
   }))
   const server = await startServer([
     'alertmanager.enable_api=true',
     `reports.chromium=${CHROMIUM}`,
-    `reports.boards=${JSON.stringify(reports)}`,
+    `reports.dashboards=${JSON.stringify(reports)}`,
   ])
   await put(`${server.url}/trefoil/api/v1/documents/board/shop`, { title: 'Shop', panels })
   const mail = { to: 'anna@example.org', from: 'a@example.org', smarthost: `127.0.0.1:${port}`, require_tls: false }
@@ -148,7 +148,7 @@ test('with sign-in, each report shows what the token of its receiver may read', 
     `trefoil.role_bindings=${JSON.stringify(bindings)}`,
     `reports.chromium=${CHROMIUM}`,
     `reports.token_file=${tokens}`,
-    `reports.boards=${JSON.stringify(names.map((receiver) => ({ board: 'teams', receiver, at: anHourAgo() })))}`,
+    `reports.dashboards=${JSON.stringify(names.map((receiver) => ({ dashboard: 'teams', receiver, at: anHourAgo() })))}`,
   ])
   async function send(user: string, path: string, body: object, method = 'POST'): Promise<string> {
     const headers = { 'Content-Type': 'application/json', 'X-WEBAUTH-USER': user }

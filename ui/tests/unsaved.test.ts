@@ -29,7 +29,7 @@ test('edits of a dashboard outlive a visit to another page', async () => {
 test('a dashboard from a file of the server is changed as a copy', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'boards-'))
   writeFileSync(join(directory, 'node.json'), JSON.stringify({ title: 'Node', panels: [] }))
-  const server = await startServer([`trefoil.boards_directory=${directory}`])
+  const server = await startServer([`trefoil.dashboards_directory=${directory}`])
   const page = await openPage(`${server.url}/ui/dashboards`)
   await page.getByRole('link', { name: 'Node' }).click()
   await page.getByRole('button', { name: 'Save a copy' }).click()

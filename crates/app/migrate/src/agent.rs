@@ -26,7 +26,7 @@ pub use remote::RemoteModule;
 
 use crate::effect::{self, Effects};
 use crate::walk::{OWN_KEYS, Translation, Walk};
-use crate::{aliases, read_yaml, tree, variables};
+use crate::{read_yaml, tree, variables};
 use agent_config::{AgentConfig, ITEMS};
 use anyhow::{Context as _, Result, bail};
 use base::setting::Setting;
@@ -61,6 +61,7 @@ impl fmt::Display for Collector {
 impl Collector {
     /// Detects the collector that `file` is written for. Prometheus has `scrape_configs` too, so only jobs that collect logs count.
     pub fn of(file: &Value) -> Option<Self> {
+        // `outbox` is rejected with its new name, which needs the file to be read as the agent's.
         const KEYS: [&str; 5] = ["clients", "client", "positions", "disk_buffer", "outbox"];
         const SOURCES: [&str; 6] =
             ["pipeline_stages", "journal", "syslog", "loki_push_api", "command", "stdin"];
@@ -450,10 +451,8 @@ fn translate_keys(file: &Value) -> Translation {
     schema["prometheus"] = Value::Null;
     let walk =
         Walk { table: OWN_KEYS, schema: &schema, others: promtail::OTHER_KEYS, unknown: promtail::UNKNOWN };
-    let (file, of_aliases) = aliases::resolve(aliases::AGENT, file);
-    let mut translation = walk.translate_with(&file, &promtail::review);
-    translation.effects.splice(..0, of_aliases);
-    translation.effects.extend(promtail::unknown_keys_of_stages(&file));
+    let mut translation = walk.translate_with(file, &promtail::review);
+    translation.effects.extend(promtail::unknown_keys_of_stages(file));
     translation
 }
 

@@ -7,7 +7,6 @@
 //! |---|---|
 //! | `kind` | kinds of files, by their keys |
 //! | `walk` | the walk over keys, and tables |
-//! | `aliases` | second names of Trefoil's own settings |
 //! | `effect` | effects of keys |
 //! | `verdicts` | the test whether a key that counts as used changes a setting |
 //! | `differences` | settings with another effect than in their product |
@@ -37,7 +36,6 @@
 
 mod access_values;
 pub mod agent;
-mod aliases;
 pub mod chart;
 pub mod compose;
 mod differences;

@@ -22,7 +22,6 @@ pub use prometheus::{
     RETENTION_OFF as PROMETHEUS_RETENTION_OFF, named_file,
 };
 
-use crate::aliases;
 use crate::effect::{Effects, KeyEffect, Reason, ignored};
 use crate::protective;
 use crate::review::Review;
@@ -246,10 +245,8 @@ pub fn lost_key(file: &Value, meant: Product, read: Product) -> Option<String> {
 /// Like [`translate`], for a file to which the keys in `flags` were added.
 pub(crate) fn translate_with_flags(product: Product, file: &Value, flags: &Value) -> Translation {
     static SCHEMA: LazyLock<Value> = LazyLock::new(Config::default_keys);
-    let (file, of_aliases) =
-        aliases::resolve(if product.has_own_keys() { aliases::SERVER } else { &[] }, file);
-    let (file, table, unknown) = (&file, product.table(), product.unknown());
-    let walk = Walk { table: &table, schema: &SCHEMA, others: loki::OTHER_KEYS, unknown };
+    let table = product.table();
+    let walk = Walk { table: &table, schema: &SCHEMA, others: loki::OTHER_KEYS, unknown: product.unknown() };
     let reviewer =
         |path: &str, value: &Value, effect: &KeyEffect| product.review().key(path, value, effect, flags);
     let mut translation = match product {
@@ -278,7 +275,6 @@ pub(crate) fn translate_with_flags(product: Product, file: &Value, flags: &Value
         Product::Alertmanager => {}
     }
     replace_effect(&mut translation.effects, CARDINALITY_LIMIT);
-    translation.effects.splice(..0, of_aliases);
     translation
 }
 

@@ -138,7 +138,7 @@ settings! {
     /// Queue on disk for data that a server has not accepted yet.
     pub struct DiskBufferConfig {
         /// Directory of the disk buffer. Empty: `trefoil-agent` beside the positions file or in a writable folder of `positions.take_over`,
-        /// or else `data/agent`. `outbox` is an alias of the section `disk_buffer`.
+        /// or else `data/agent`.
         directory: String = String::new(),
         /// Maximum size of the disk buffer. `when_full` applies at this size.
         max_size: ByteSize = ByteSize(2 << 30),

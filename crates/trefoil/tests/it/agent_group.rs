@@ -31,7 +31,7 @@ async fn start_member(folder: &Path, server: &Server, port: u16, ports: &[u16]) 
 /// Starts an agent that takes spans on `port`, with the keys in `config` besides the usual ones.
 async fn start_agent(folder: &Path, server: &Server, port: u16, mut config: Value) -> Agent {
     config["server"] = json!({"disable": true});
-    config["outbox"] = json!({"directory": folder.join(format!("outbox-{port}"))});
+    config["disk_buffer"] = json!({"directory": folder.join(format!("outbox-{port}"))});
     config["clients"] =
         json!([{"name": "server", "url": server.url(), "batchwait": "50ms", "report_interval": "0s"}]);
     config["otlp"]["http_port"] = port.into();

@@ -58,7 +58,7 @@ async fn all_push_ports_share_one_budget() {
     let config = json!({
         "server": {"http_listen_address": "127.0.0.1", "http_listen_port": status},
         "clients": [{"url": format!("http://127.0.0.1:{nobody}")}],
-        "outbox": {"directory": folder.path().join("outbox")},
+        "disk_buffer": {"directory": folder.path().join("outbox")},
         "limits_config": {"max_inflight_bytes": "4MiB"},
         "otlp": {"http_port": otlp},
         "scrape_configs": [{"loki_push_api": {"server": {"http_listen_address": "127.0.0.1", "http_listen_port": loki}}}],

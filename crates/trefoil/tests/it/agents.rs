@@ -111,7 +111,7 @@ async fn an_agent_tells_what_an_otlp_server_has_refused() {
     let [port, otlp_port] = free_ports();
     let config = json!({
         "server": {"http_listen_address": "127.0.0.1", "http_listen_port": port},
-        "outbox": {"directory": folder.path().join("outbox")},
+        "disk_buffer": {"directory": folder.path().join("outbox")},
         "clients": [{"otlp_url": format!("http://127.0.0.1:{}", server.otlp_http_port), "batchwait": "50ms"}],
         "otlp": {"http_port": otlp_port},
     });

@@ -122,7 +122,7 @@ async fn a_report_is_not_drawn_with_the_token_of_another_tenant() {
     let reader = create_token(&server, &["till"], Permission::Read);
     require_tokens(&server);
     server.add_config(&format!(
-        "reports: {{chromium: 'false', token: {reader}, boards: [{{board: a, receiver: b, at: '08:00', tenant: shop}}]}}\n"
+        "reports: {{chromium: 'false', token: {reader}, dashboards: [{{dashboard: a, receiver: b, at: '08:00', tenant: shop}}]}}\n"
     ));
     server.start().await;
     let send =

@@ -21,7 +21,7 @@ fn agent_config(folder: &Path, node: &Server, otlp_port: u16) -> Value {
     jobs.push(job("of-b", "clicked", json!([{"tenant": {"value": "b"}}])));
     json!({
         "server": {"disable": true},
-        "outbox": {"directory": folder.join("outbox")},
+        "disk_buffer": {"directory": folder.join("outbox")},
         "detail": {"enabled": true},
         "clients": [{"name": "main", "url": node.url(), "tenant_id": "a", "batchwait": "50ms", "report_interval": "200ms"}],
         "scrape_configs": jobs,

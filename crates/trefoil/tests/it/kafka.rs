@@ -25,7 +25,7 @@ fn consumer(broker: &Broker, mut more: Value) -> Value {
 async fn start_agent(mut config: Value) -> Agent {
     let [port] = free_ports();
     config["server"] = json!({"http_listen_address": "127.0.0.1", "http_listen_port": port});
-    config["outbox"] = json!({"directory": "outbox"});
+    config["disk_buffer"] = json!({"directory": "outbox"});
     Agent::listening(&config, port).await
 }
 

@@ -93,7 +93,7 @@ fn spawn_member(name: &str, cluster: &TestCluster, server: &Server, exporter: &s
 
 fn spawn_agent(mut config: Value) -> Agent {
     config["server"] = json!({"disable": true, "log_level": "error"});
-    config["outbox"] = json!({"directory": "outbox"});
+    config["disk_buffer"] = json!({"directory": "outbox"});
     let mut agent = Agent::new(&config);
     agent.spawn();
     agent

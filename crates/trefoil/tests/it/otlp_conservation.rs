@@ -236,7 +236,7 @@ async fn each_record_and_span_passes_an_agent_once_or_is_reported() {
     let config = json!({
         "server": {"disable": true},
         "clients": [{"url": server.url(), "batchwait": "50ms"}],
-        "outbox": {"directory": server.dir().join("outbox")},
+        "disk_buffer": {"directory": server.dir().join("outbox")},
         "otlp": {"http_port": port},
     });
     let _agent = Agent::listening(&config, port).await;

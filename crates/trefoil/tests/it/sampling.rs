@@ -67,7 +67,7 @@ async fn sampled_requests_are_counted_within_five_percent() {
     let [port] = free_ports();
     let config = json!({
         "server": {"disable": true},
-        "outbox": {"directory": folder.path().join("outbox")},
+        "disk_buffer": {"directory": folder.path().join("outbox")},
         "clients": [{"url": server.url(), "batchwait": "50ms", "report_interval": "0s"}],
         "otlp": {"http_port": port, "sampling": {"percent": 10, "decision_wait": "1s"}},
     });
@@ -112,7 +112,7 @@ async fn expect_references_to_open(mut otlp: Value, processors: Value, metrics: 
     otlp["http_port"] = port.into();
     let config = json!({
         "server": {"disable": true},
-        "outbox": {"directory": folder.path().join("outbox")},
+        "disk_buffer": {"directory": folder.path().join("outbox")},
         "clients": [{"name": "out", "url": server.url(), "batchwait": "50ms", "report_interval": "0s"}],
         "otlp": otlp,
         "processors": processors,

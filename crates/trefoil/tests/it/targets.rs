@@ -42,7 +42,7 @@ async fn every_node_tells_the_tenant_why_its_targets_are_down_or_missing() {
     let client = |tenant: &str| json!({"name": tenant, "url": first.url(), "tenant_id": tenant, "report_interval": "200ms"});
     let config = json!({
         "server": {"http_listen_address": "127.0.0.1", "http_listen_port": agent_port, "log_level": "error"},
-        "outbox": {"directory": folder.path().join("outbox")},
+        "disk_buffer": {"directory": folder.path().join("outbox")},
         "clients": [client("a"), client("b")],
         "prometheus": {"global": {"scrape_interval": "1s"}},
         "prometheus_operator": {
@@ -94,7 +94,7 @@ async fn a_server_gets_targets_only_after_it_has_accepted_an_empty_report() {
     let (folder, [port]) = (tempfile::tempdir().unwrap(), free_ports());
     let config = json!({
         "server": {"http_listen_address": "127.0.0.1", "http_listen_port": port, "log_level": "error"},
-        "outbox": {"directory": folder.path().join("outbox")},
+        "disk_buffer": {"directory": folder.path().join("outbox")},
         "clients": [{"url": format!("http://{address}"), "report_interval": "100ms"}],
         "prometheus": {"scrape_configs": [{"job_name": "checkout", "static_configs": [{"targets": [address]}]}]},
     });

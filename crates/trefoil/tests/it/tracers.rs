@@ -136,7 +136,7 @@ async fn an_agent_passes_on_spans_of_other_clients() {
     let [http, zipkin, jaeger] = free_ports();
     let config = json!({
         "server": {"disable": true},
-        "outbox": {"directory": folder.path().join("outbox")},
+        "disk_buffer": {"directory": folder.path().join("outbox")},
         "clients": [{"url": server.url(), "batchwait": "50ms", "report_interval": "0s"}],
         "otlp": {"http_port": http, "zipkin_port": zipkin, "jaeger_udp_port": jaeger},
     });

@@ -29,6 +29,7 @@ pub const OTHER_KEYS: &Table<'_> = &[
     ("server.log_format", not_needed("the log is always logfmt")),
     ("options", OWN_SERVER),
     ("wal", BUFFERED),
+    ("outbox", refused("the section was renamed; write `disk_buffer`")),
     ("server.http_path_prefix", ignored("the agent's own endpoints have no prefix")),
     (
         "limits_config.max_streams",

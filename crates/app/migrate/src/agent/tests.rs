@@ -75,7 +75,7 @@ fn backslashes_that_were_not_doubled_for_promtail_stay() {
         ("", r#"{regex: {expression: "\\bword\\b"}}"#),
         ("", r#"{regex: {expression: '"(?:[^"\\]|\\.)*"'}}"#),
         ("", r#"{match: {selector: '{a="b"} |~ "\\d+"'}}"#),
-        ("outbox: {directory: /d}", r"{replace: {expression: '(\\n|C:\\Windows)'}}"),
+        ("disk_buffer: {directory: /d}", r"{replace: {expression: '(\\n|C:\\Windows)'}}"),
         ("positions: {take_over: [/d]}", r"{replace: {expression: '(\\n)'}}"),
     ] {
         assert_eq!(expanded_stage(keys, stage), config::yaml::parse(stage).unwrap(), "{stage}");

@@ -202,14 +202,6 @@ fn every_target_is_a_key_of_trefoil() {
 }
 
 #[test]
-fn aliases_of_the_dashboard_settings_have_an_effect() {
-    let file = parse("{trefoil: {boards_directory: a}, reports: {boards: [{board: b}]}}");
-    let config = Config::from_value(translate(Product::Trefoil, &file).file).unwrap();
-    assert_eq!(config.trefoil.dashboards_directory, "a");
-    assert_eq!(config.reports.dashboards[0].dashboard, "b");
-}
-
-#[test]
 fn limits_of_tempos_tenants_lose_their_groups() {
     let limits = parse(
         "{ingestion: {rate_limit_bytes: 1}, metrics_generator: {processors: [a], processor: {span_metrics: {dimensions: [b]}}}, \

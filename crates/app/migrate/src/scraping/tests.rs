@@ -112,7 +112,7 @@ fn a_section_of_trefoil_in_a_file_of_prometheus_changes_only_its_settings() {
             r#"limits_config.downsampling=[{"after": "2d", "interval": "5m"}]"#,
         ),
         ("limits_config: {query_timeout: 5m}", "limits_config.query_timeout=5m"),
-        ("trefoil: {boards_directory: boards}", "trefoil.dashboards_directory=boards"),
+        ("trefoil: {dashboards_directory: files}", "trefoil.dashboards_directory=files"),
         ("trefoil: {token_file: tokens}", "trefoil.token_file=tokens"),
         ("server: {otlp_grpc_port: 4317}", "server.otlp_grpc_port=4317"),
         ("auth_enabled: true", "auth_enabled=true"),

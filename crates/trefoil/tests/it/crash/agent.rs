@@ -35,7 +35,7 @@ const WRONG_MAX: usize = 10;
 fn following_agent(dir: &Path, server: &str, logs: &Path) -> Agent {
     Agent::new(&json!({
         "server": {"disable": true, "log_level": "debug"},
-        "outbox": {"directory": dir.join("outbox")},
+        "disk_buffer": {"directory": dir.join("outbox")},
         "clients": [{
             "url": server, "timeout": "2s", "batchwait": "50ms",
             "backoff_config": {"min_period": "20ms", "max_period": "200ms"},

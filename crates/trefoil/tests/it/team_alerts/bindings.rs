@@ -3,7 +3,7 @@
 use super::*;
 
 const BINDINGS: &str = r#"
-reports: {chromium: /no/chromium, token_file: /no/tokens, boards: [{board: sales, receiver: pager, at: '00:00'}]}
+reports: {chromium: /no/chromium, token_file: /no/tokens, dashboards: [{dashboard: sales, receiver: pager, at: '00:00'}]}
 trefoil:
   sign_in: {proxy: {trusted_networks: 127.0.0.1/32, groups_header: X-Groups}}
   hidden_fields: {customers: {fields: [customer]}}
