@@ -23,7 +23,7 @@ const VIEWS: Record<string, (shop: Shop, times: string) => string[] | Promise<st
   },
   timeline: (shop, times) => [`${times}&q=${/"order":(\d+)/.exec(failedCharge(shop)?.text ?? '')?.[1]}`],
   kubernetes: () => [''],
-  boards: () => [''],
+  dashboards: () => [''],
   alerts: () => [
     '',
     'new=1',

@@ -129,7 +129,7 @@ test('with only the metrics of a host, Home leads to a dashboard that is edited 
   await page.locator('details').getByText('needs the collector stat').waitFor()
   await button(page, 'Edit a copy').click()
   await page.getByText('You are editing the copy').waitFor()
-  const { documents } = (await (await fetch(`${url}/trefoil/api/v1/documents/board`)).json()) as {
+  const { documents } = (await (await fetch(`${url}/trefoil/api/v1/documents/dashboard`)).json()) as {
     documents: DocumentEntry[]
   }
   const automatic = documents.filter(

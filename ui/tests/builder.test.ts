@@ -203,7 +203,7 @@ test('any value of a field can be found, and a second one added', async () => {
 })
 
 test('a panel is built with a variable, Escape asks, and a query that the builder cannot show stays', async () => {
-  const address = `${server.url}/trefoil/api/v1/documents/board/built`
+  const address = `${server.url}/trefoil/api/v1/documents/dashboard/built`
   const list = [
     { name: 'service', type: 'custom', query: 'svc-01,svc-02', multi: true, current: { value: ['svc-01', 'svc-02'] } },
   ]

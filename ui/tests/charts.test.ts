@@ -50,7 +50,7 @@ test('rates are right with samples at 15 s, at 60 s, and with both', async () =>
     gridPos: { x: 4 * at, y: 0, w: 4, h: 5 },
   }))
   const body = JSON.stringify({ title: 'Rates', panels })
-  await fetch(`${url}/trefoil/api/v1/documents/board/rates`, { method: 'PUT', body })
+  await fetch(`${url}/trefoil/api/v1/documents/dashboard/rates`, { method: 'PUT', body })
   const range = rangeBefore(endMs, 20)
   const page = await openPage('about:blank')
   const asked: string[] = []
@@ -85,7 +85,7 @@ test('Metrics opens on the metrics of the user, and a series keeps its colour fr
     { type: 'timeseries', title: 'Work', targets: [{ expr: 'work_total{job!="cart"}', legendFormat: '{{job}}' }] },
   ]
   const body = JSON.stringify({ title: 'Work', panels })
-  await fetch(`${url}/trefoil/api/v1/documents/board/work`, { method: 'PUT', body })
+  await fetch(`${url}/trefoil/api/v1/documents/dashboard/work`, { method: 'PUT', body })
   const range = rangeBefore(endMs, 20)
   const page = await openPage(`${url}/ui/metrics?${range}`)
   await page.getByRole('img', { name: 'work_total over time' }).waitFor()

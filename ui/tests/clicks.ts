@@ -143,7 +143,7 @@ async function makeServer(): Promise<TestServer> {
   const incident = { startMs: endMs - 25 * 60_000, endMs: endMs - 8 * 60_000 }
   await pushShop(server.url, { startMs: endMs - 3_600_000, endMs, incident, rate: 20 })
   for (const name of ['clicks', 'work']) {
-    const put = await fetch(`${server.url}/trefoil/api/v1/documents/board/${name}`, {
+    const put = await fetch(`${server.url}/trefoil/api/v1/documents/dashboard/${name}`, {
       method: 'PUT',
       body: JSON.stringify({ ...DASHBOARD, title: name }),
     })

@@ -152,7 +152,7 @@ test('variables may refer to later ones, and only silent panels ask for a hint',
       { type: 'text', options: { content: '[Sister](/d/hints/x?var-a=$a)' }, gridPos: { x: 12, y: 0, w: 12, h: 5 } },
     ],
   })
-  await fetch(`${server.url}/trefoil/api/v1/documents/board/hints`, { method: 'PUT', body })
+  await fetch(`${server.url}/trefoil/api/v1/documents/dashboard/hints`, { method: 'PUT', body })
   const page = await openPage('about:blank')
   const asked: unknown[] = []
   await page.route('**/blind_selectors?*', (route) => {
@@ -172,7 +172,7 @@ test('the minimum step of a query widens $__rate_interval', async () => {
   const targets = [{ expr: 'rate(a[$__rate_interval])', interval: '30s' }]
   const panel = { type: 'timeseries', title: 'Rate', targets, gridPos: { x: 0, y: 0, w: 12, h: 5 } }
   const body = JSON.stringify({ title: 'Rare samples', panels: [panel] })
-  await fetch(`${server.url}/trefoil/api/v1/documents/board/rare`, { method: 'PUT', body })
+  await fetch(`${server.url}/trefoil/api/v1/documents/dashboard/rare`, { method: 'PUT', body })
   const page = await openPage('about:blank')
   const answer = page.waitForResponse(/query_range/).then((response) => response.text())
   await page.goto(`${server.url}/ui/dashboards?dashboard=rare&from=${Date.now() - 600_000}&to=${Date.now()}`)

@@ -41,7 +41,7 @@ export async function everyPage(subject: Subject, times: string): Promise<Record
   const requests =
     'sum by (job) (rate({__name__=~"http_requests_total|http_server_request_duration_seconds_count"}[1m]))'
   const dashboards = await getJson<{ documents: { name: string; readOnly?: boolean }[] }>(
-    `${url}/trefoil/api/v1/documents/board`,
+    `${url}/trefoil/api/v1/documents/dashboard`,
   )
   return {
     home: `home?${times}`,

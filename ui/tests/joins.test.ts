@@ -29,7 +29,7 @@ test('a panel of metrics joins lines and spans', async () => {
   const targets = [{ refId: 'A', expr: `logql(sum(count_over_time(${QUERY} [2h])))`, instant: true, datasource }]
   const layout = { gridPos: { x: 0, y: 0, w: 12, h: 6 }, fieldConfig: { defaults: { unit: 'none' } } }
   const panel = { id: 1, type: 'stat', title: 'Lines of failures', datasource, targets, ...layout }
-  const board = `${url}/trefoil/api/v1/documents/board/joins`
+  const board = `${url}/trefoil/api/v1/documents/dashboard/joins`
   await fetch(board, { method: 'PUT', body: JSON.stringify({ title: 'Joins', panels: [panel] }) })
   const page = await openPage(`${url}/ui/dashboards?dashboard=joins&from=${startMs}&to=${endMs + 60_000}`)
   const shown = async () => (await page.locator('main').innerText()).replaceAll(',', '')

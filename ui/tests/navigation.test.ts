@@ -75,7 +75,7 @@ test('the navigation has an entry for pods, targets and agents only when there a
 
 test('a view is saved, opened and deleted in its menu, and a dashboard fills the window', async () => {
   const { url } = await startServer()
-  await send('PUT', `${url}/trefoil/api/v1/documents/board/wall`, { title: 'Wall', panels: [] })
+  await send('PUT', `${url}/trefoil/api/v1/documents/dashboard/wall`, { title: 'Wall', panels: [] })
   const page = await openPage(`${url}/ui/dashboards?dashboard=wall&kiosk`)
   await page.getByRole('heading', { name: 'Wall' }).waitFor()
   expect([await rail(page).count(), await page.getByRole('banner').count()]).toEqual([0, 0])

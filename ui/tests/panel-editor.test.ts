@@ -68,7 +68,7 @@ async function editPanel(page: Page, title: string): Promise<Locator> {
 async function savedPanel(page: Page, url: string, name = 'd'): Promise<unknown> {
   for (const title of ['Apply', 'Save']) await button(page, title).click()
   await page.getByText('Saved.').waitFor()
-  const stored = await fetch(`${url}/trefoil/api/v1/documents/board/${name}`)
+  const stored = await fetch(`${url}/trefoil/api/v1/documents/dashboard/${name}`)
   return ((await stored.json()) as { panels: unknown[] }).panels[0]
 }
 
@@ -202,7 +202,7 @@ test('a count of log lines is added as bars, and its dashboard becomes a recent 
   const page = await openPage(`${url}/ui/logs?q=${encodeURIComponent(query)}`, { bypassCSP: true })
   for (const name of ['Add to dashboard', 'Test']) await button(page, name).click()
   await page.getByRole('link', { name: 'Added. Open the dashboard' }).click()
-  expect(await (await fetch(`${url}/trefoil/api/v1/documents/board/d`)).json()).toMatchObject({
+  expect(await (await fetch(`${url}/trefoil/api/v1/documents/dashboard/d`)).json()).toMatchObject({
     panels: [{ fieldConfig: { defaults: { custom: { drawStyle: 'bars' } } } }],
   })
 
@@ -215,7 +215,7 @@ test('a count of log lines is added as bars, and its dashboard becomes a recent 
   await page.getByText('No dashboard matches the search.').waitFor()
 
   const [headers, body] = [{ 'X-Scope-OrgID': 'other' }, JSON.stringify({ title: 'Test', panels: [] })]
-  await fetch(`${url}/trefoil/api/v1/documents/board/d`, { method: 'PUT', headers, body })
+  await fetch(`${url}/trefoil/api/v1/documents/dashboard/d`, { method: 'PUT', headers, body })
   await page.goto(`${url}/ui/dashboards?tenant=other`)
   await button(page, 'Add Test to favourites').waitFor()
   expect(await panelOf(page, 'Favourites').count()).toBe(0)

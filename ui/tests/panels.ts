@@ -7,7 +7,7 @@ import { expect } from 'vitest'
 export async function saveDashboard(url: string, panels: object[], more: object = {}): Promise<string> {
   const placed = panels.map((panel, at) => ({ gridPos: { x: 0, y: 5 * at, w: 24, h: 5 }, ...panel }))
   const body = JSON.stringify({ title: 'Test', panels: placed, ...more })
-  expect((await fetch(`${url}/trefoil/api/v1/documents/board/d`, { method: 'PUT', body })).ok).toBe(true)
+  expect((await fetch(`${url}/trefoil/api/v1/documents/dashboard/d`, { method: 'PUT', body })).ok).toBe(true)
   return `${url}/ui/dashboards?dashboard=d`
 }
 

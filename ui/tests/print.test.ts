@@ -63,12 +63,12 @@ test('a dashboard is printed whole, in its time zone, and a panel is saved as a 
     targets: [{ expr: 'vector(1)' }],
   }
   const row = { type: 'row', collapsed: true, gridPos: { x: 0, y: 200, w: 24, h: 1 }, panels: [table] }
-  await put(`${server.url}/trefoil/api/v1/documents/board/shop`, {
+  await put(`${server.url}/trefoil/api/v1/documents/dashboard/shop`, {
     title: 'Shop',
     timezone: 'utc',
     panels: [...panels, row],
   })
-  const page = await openPage(`${server.url}/ui/boards?board=shop`, { timezoneId: 'Asia/Tokyo' })
+  const page = await openPage(`${server.url}/ui/dashboards?dashboard=shop`, { timezoneId: 'Asia/Tokyo' })
   await page.waitForURL(/tz=utc/)
   const first = page.getByRole('region', { name: 'Panel 0' })
   await first.locator('canvas').waitFor()
@@ -111,7 +111,7 @@ test('a dashboard is sent by mail at its time, and when somebody asks', async ()
     `reports.chromium=${CHROMIUM}`,
     `reports.dashboards=${JSON.stringify(reports)}`,
   ])
-  await put(`${server.url}/trefoil/api/v1/documents/board/shop`, { title: 'Shop', panels })
+  await put(`${server.url}/trefoil/api/v1/documents/dashboard/shop`, { title: 'Shop', panels })
   const mail = { to: 'anna@example.org', from: 'a@example.org', smarthost: `127.0.0.1:${port}`, require_tls: false }
   const config = { route: { receiver: 'anna' }, receivers: [{ name: 'anna', email_configs: [mail] }] }
   await put(`${server.url}/api/v1/alerts`, { alertmanager_config: JSON.stringify(config) }, 'POST')
@@ -184,7 +184,7 @@ test('with sign-in, each report shows what the token of its receiver may read', 
     templating: { list: [variable] },
     panels: [{ ...panels[1], repeat: 'team', repeatDirection: 'v' }],
   }
-  await send('shop-editor', '/trefoil/api/v1/documents/board/teams', board, 'PUT')
+  await send('shop-editor', '/trefoil/api/v1/documents/dashboard/teams', board, 'PUT')
   const mail = { from: 'a@example.org', smarthost: `127.0.0.1:${port}`, require_tls: false }
   const receivers = names.map((name) => ({ name, email_configs: [{ ...mail, to: `${name}@example.org` }] }))
   await send('admin', '/api/v1/alerts', {

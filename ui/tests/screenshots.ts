@@ -62,7 +62,7 @@ async function replayRecording(): Promise<Subject> {
   const { url } = await startServer(RECORDING_SETTINGS)
   const range = await pushRecording(url)
   const body = JSON.stringify({ title: 'Shop', panels: PANELS })
-  expect((await fetch(`${url}/trefoil/api/v1/documents/board/shop`, { method: 'PUT', body })).ok).toBe(true)
+  expect((await fetch(`${url}/trefoil/api/v1/documents/dashboard/shop`, { method: 'PUT', body })).ok).toBe(true)
   return { url, ...range, service: 'payments' }
 }
 

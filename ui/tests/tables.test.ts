@@ -31,7 +31,7 @@ test('a table is the query of a panel', async () => {
   const datasource = { type: 'loki' }
   const targets = [{ refId: 'A', expr: QUERY, datasource }]
   const panel = { id: 1, type: 'table', title: 'Services', datasource, targets, gridPos: { x: 0, y: 0, w: 24, h: 12 } }
-  const board = `${url}/trefoil/api/v1/documents/board/statistics`
+  const board = `${url}/trefoil/api/v1/documents/dashboard/statistics`
   await fetch(board, { method: 'PUT', body: JSON.stringify({ title: 'Statistics', panels: [panel] }) })
   const page = await openPage(`${url}/ui/boards?board=statistics&from=${startMs}&to=${endMs}`)
   const table = page.getByRole('table', { name: 'Services' })

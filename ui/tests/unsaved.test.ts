@@ -6,7 +6,7 @@ import { expectNoErrors, openPage, startServer } from './harness.ts'
 
 test('edits of a dashboard outlive a visit to another page', async () => {
   const server = await startServer()
-  const put = await fetch(`${server.url}/trefoil/api/v1/documents/board/shop`, {
+  const put = await fetch(`${server.url}/trefoil/api/v1/documents/dashboard/shop`, {
     method: 'PUT',
     body: JSON.stringify({ title: 'Shop', panels: [] }),
   })
@@ -21,7 +21,7 @@ test('edits of a dashboard outlive a visit to another page', async () => {
   await expect.poll(() => page.getByLabel('Title').inputValue()).toBe('Shop and more')
   await page.getByRole('button', { name: 'Save', exact: true }).click()
   await page.getByRole('heading', { name: 'Shop and more' }).waitFor()
-  const stored = await fetch(`${server.url}/trefoil/api/v1/documents/board/shop`)
+  const stored = await fetch(`${server.url}/trefoil/api/v1/documents/dashboard/shop`)
   expect(await stored.json()).toMatchObject({ title: 'Shop and more' })
   expectNoErrors(page)
 })

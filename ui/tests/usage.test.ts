@@ -51,7 +51,7 @@ async function startFilledServer(settings: string[] = []): Promise<{ url: string
     targets: [{ refId: 'A', expr }],
   }))
   const body = JSON.stringify({ title: 'Carts', panels })
-  expect((await fetch(`${url}/trefoil/api/v1/documents/board/carts`, { method: 'PUT', body })).ok).toBe(true)
+  expect((await fetch(`${url}/trefoil/api/v1/documents/dashboard/carts`, { method: 'PUT', body })).ok).toBe(true)
   return { url, ms }
 }
 

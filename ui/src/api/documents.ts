@@ -3,7 +3,7 @@
 import { getJson, send } from './client'
 import { API } from './server'
 
-export type DocumentKind = 'view' | 'board' | 'folder'
+export type DocumentKind = 'view' | 'dashboard' | 'folder'
 
 export interface DocumentEntry {
   name: string
@@ -58,13 +58,14 @@ export interface DocumentVersion {
   isDeleted?: boolean
 }
 
+const versionsPath = (name: string) => `${API}versions/dashboard/${encodeURIComponent(name)}`
+
 /** Versions of a dashboard that can be restored, newest first. */
 export const listVersions = async (name: string, signal?: AbortSignal): Promise<DocumentVersion[]> =>
-  (await getJson<{ versions: DocumentVersion[] }>(`${API}versions/board/${encodeURIComponent(name)}`, {}, { signal }))
-    .versions
+  (await getJson<{ versions: DocumentVersion[] }>(versionsPath(name), {}, { signal })).versions
 
 export const readVersion = <T>(name: string, version: number, signal?: AbortSignal): Promise<T> =>
-  getJson<T>(`${API}versions/board/${encodeURIComponent(name)}/${version}`, {}, { signal })
+  getJson<T>(`${versionsPath(name)}/${version}`, {}, { signal })
 
 export const deleteDocument = (kind: DocumentKind, name: string) =>
   send(`${API}documents/${kind}/${encodeURIComponent(name)}`, {}, { method: 'DELETE' })

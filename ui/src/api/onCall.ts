@@ -26,13 +26,13 @@ export const fetchOnCall = async (signal?: AbortSignal) =>
 /** Adds an override. */
 export const addCover = (schedule: string, cover: { person: string; start: string; end: string }) =>
   send(
-    `${pathOf(schedule)}/covers`,
+    `${pathOf(schedule)}/overrides`,
     {},
     { method: 'POST', headers: { 'Content-Type': 'application/json' }, body: JSON.stringify(cover) },
   )
 
 export const deleteCover = (schedule: string, id: string) =>
-  send(`${pathOf(schedule)}/covers/${encodeURIComponent(id)}`, {}, { method: 'DELETE' })
+  send(`${pathOf(schedule)}/overrides/${encodeURIComponent(id)}`, {}, { method: 'DELETE' })
 
 /** Address for calendar programs. */
 export const calendarUrl = (schedule: string) => location.origin + url(`${pathOf(schedule)}/calendar`)

@@ -155,7 +155,7 @@ export function loadEntries(pages: Page[], update: (entries: PaletteEntry[]) => 
     ),
   )
   void add(
-    listDocuments('board', signal).then((dashboards) =>
+    listDocuments('dashboard', signal).then((dashboards) =>
       dashboards.map((dashboard): PaletteEntry => ({
         title: dashboard.title,
         kind: 'dashboard',

@@ -37,7 +37,7 @@ export const serverPath = ((): string => {
   return /^(.*\/)ui\/v-/.exec(program ? new URL(program).pathname : '')?.[1] ?? '/'
 })()
 
-/** The page at the browser's address. `boards` and `alerts?view=objectives` are aliases, which bookmarks may contain. */
+/** The page at the browser's address. Saved views may have stored the aliases `boards` and `alerts?view=objectives`. */
 function presentPage(): PageName {
   const name = location.pathname.slice(serverPath.length).replace(/^ui\/?/, '')
   if (name === 'boards') return 'dashboards'
@@ -45,7 +45,7 @@ function presentPage(): PageName {
   return PAGES.find((page) => page === name) ?? 'home'
 }
 
-/** The parameters of the browser's address. `board` is an alias of `dashboard`. */
+/** The parameters of the browser's address. Saved views may have stored `dashboard` as `board`. */
 function presentParams(): URLSearchParams {
   const pairs = [...new URLSearchParams(location.search)]
   return new URLSearchParams(pairs.map(([name, value]) => [name === 'board' ? 'dashboard' : name, value]))

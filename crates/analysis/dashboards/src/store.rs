@@ -23,7 +23,7 @@ pub use refresh::reads_at_once;
 use crate::entry::{Entry, name_of};
 use crate::provisioned::{ProvidedDashboards, ProvisionedDashboards};
 use base::unit::{HOUR_NS, MINUTE_NS};
-use base::{ByteBudget, Error, ErrorKind, Result};
+use base::{ByteBudget, Error, Result};
 use bytes::Bytes;
 use files::Files;
 use index::Index;
@@ -56,7 +56,7 @@ pub enum Kind {
 impl Kind {
     const ALL: [Self; 3] = [Self::Dashboard, Self::View, Self::Folder];
 
-    /// Name in paths.
+    /// Name in the paths of stored documents.
     pub fn name(self) -> &'static str {
         match self {
             Self::Dashboard => "board",
@@ -76,18 +76,6 @@ impl Kind {
 
     fn path(self, name: &str) -> String {
         format!("{}/{name}", self.name())
-    }
-
-    /// The kind called `name`.
-    ///
-    /// # Errors
-    /// [`ErrorKind::Missing`] for any other name.
-    pub fn parse(name: &str) -> Result<Self> {
-        Self::ALL.into_iter().find(|kind| kind.name() == name).ok_or_else(|| {
-            let names = Self::ALL.map(Self::name).join(", ");
-            let text = format!("there are no documents of the kind {name:?}, only {names}");
-            Error::new(ErrorKind::Missing, text)
-        })
     }
 }
 
@@ -340,7 +328,7 @@ impl TenantDashboards {
     /// Versions of a dashboard that are kept, newest first.
     ///
     /// # Errors
-    /// [`ErrorKind::Invalid`] for a name that no dashboard can have.
+    /// [`base::ErrorKind::Invalid`] for a name that no dashboard can have.
     pub fn versions<'a>(&'a self, name: &'a str) -> BoxFuture<'a, Result<Vec<Version>>> {
         Box::pin(async move {
             self.visible_versions(name, history::read(&self.objects, valid_name(name)?).await?).await

@@ -249,14 +249,6 @@ fn on_call_endpoints() -> Table {
             on(DELETE, on_call::delete_override, Removes(OnCallOverride)),
         )
         .route(
-            "/trefoil/api/v1/on-call/{schedule}/covers",
-            post(on_call::add_override, Stores(OnCallOverride)),
-        )
-        .route(
-            "/trefoil/api/v1/on-call/{schedule}/covers/{id}",
-            on(DELETE, on_call::delete_override, Removes(OnCallOverride)),
-        )
-        .route(
             "/trefoil/api/v1/on-call/{schedule}/calendar",
             get(on_call::calendar).and(PUT, on_call::import_calendar, Stores(Calendar)),
         )
@@ -488,8 +480,6 @@ fn web_endpoints() -> Table {
         .route("/trefoil/api/v1/documents/{kind}", get(documents::list))
         .route("/trefoil/api/v1/versions/dashboard/{name}", get(documents::versions))
         .route("/trefoil/api/v1/versions/dashboard/{name}/{version}", get(documents::version))
-        .route("/trefoil/api/v1/versions/board/{name}", get(documents::versions))
-        .route("/trefoil/api/v1/versions/board/{name}/{version}", get(documents::version))
         .merge(document_endpoints())
         .admit(AnyPolicy)
 }

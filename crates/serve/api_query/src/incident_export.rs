@@ -42,6 +42,7 @@ pub async fn export(caller: InternalClient, request: QueryRequest) -> HttpResult
     let unable = || HttpError::new(StatusCode::NOT_IMPLEMENTED, "this server cannot create incident files");
     let encoder = request.context.services().incidents.encoder.ok_or_else(unable)?;
     let tenant = request.tenants.single()?.clone();
+    check_renamed_parameters(&request)?;
     let mut manifest = manifest(&request)?;
     let mut dashboard_memory = request.resources.memory.lease(0)?;
     let more_lines = selectors(&request, "logs", |text| {
@@ -64,7 +65,7 @@ pub async fn export(caller: InternalClient, request: QueryRequest) -> HttpResult
         })?,
         redactor: redactor(&request)?,
         documents: documents(&request, &mut dashboard_memory).await?,
-        has_chosen_dashboards: !chosen_dashboards(&request)?.is_empty(),
+        has_chosen_dashboards: !choices(&request, "dashboard")?.is_empty(),
         rules: rules(&caller, &mut manifest).await,
         manifest,
         stores: PerSignal::new(|signal| request.store_with_own_streams(signal)),
@@ -235,21 +236,16 @@ fn redactor(request: &QueryRequest) -> HttpResult<Option<Arc<Redactor>>> {
     }
 }
 
-/// The names in the repeatable parameter `dashboard` and in its alias `board`.
-fn chosen_dashboards(request: &QueryRequest) -> HttpResult<Vec<&str>> {
-    Ok([choices(request, "dashboard")?, choices(request, "board")?].concat())
-}
-
-/// The flag `no_dashboards`, or its alias `no_boards`.
-fn omits_dashboards(request: &QueryRequest) -> HttpResult<bool> {
-    let (standard, alias) = (flag(request, "no_dashboards")?, flag(request, "no_boards")?);
-    let is_set = |name| !request.params.get(name).is_empty();
-    if standard != alias && is_set("no_dashboards") && is_set("no_boards") {
-        return Err(HttpError::bad_request(
-            "no_boards is an alias of no_dashboards, which has a different value; set only one of them",
-        ));
+/// Rejects `board` and `no_boards=true`. If they were ignored like other unknown parameters, the file would have dashboards that the
+/// caller meant to leave out.
+fn check_renamed_parameters(request: &QueryRequest) -> HttpResult<()> {
+    if !choices(request, "board")?.is_empty() {
+        return Err(HttpError::bad_request("the parameter board was renamed; write dashboard"));
     }
-    Ok(standard || alias)
+    if flag(request, "no_boards")? {
+        return Err(HttpError::bad_request("the parameter no_boards was renamed; write no_dashboards"));
+    }
+    Ok(())
 }
 
 /// The chosen dashboards, or all dashboards, and all folders. Each comes with the name of its parent folder.
@@ -257,10 +253,11 @@ async fn documents(
     request: &QueryRequest,
     memory: &mut Lease,
 ) -> HttpResult<Vec<(Document, Option<String>)>> {
-    if omits_dashboards(request)? || request.context.services().dashboards.is_none() {
+    if flag(request, "no_dashboards")? || request.context.services().dashboards.is_none() {
         return Ok(Vec::new());
     }
-    let (store, chosen) = (request.context.dashboards_of(&request.tenants)?, chosen_dashboards(request)?);
+    let store = request.context.dashboards_of(&request.tenants)?;
+    let chosen = choices(request, "dashboard")?;
     // Automatic dashboards are left out, because the viewer detects the integrations from the metrics in the
     // file.
     let store = if chosen.is_empty() { store.without_automatic() } else { store };

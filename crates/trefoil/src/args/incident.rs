@@ -23,10 +23,10 @@ pub struct IncidentOptions {
     #[arg(long, value_name = "SELECTOR", requires = "services")]
     pub metrics: Vec<String>,
     /// Name, uid or title of a dashboard; can be repeated [default: dashboards that name the services or their metrics]
-    #[arg(long = "dashboard", alias = "board", value_name = "DASHBOARD")]
+    #[arg(long = "dashboard", value_name = "DASHBOARD")]
     pub dashboards: Vec<String>,
     /// Save no dashboards
-    #[arg(long = "no-dashboards", alias = "no-boards", conflicts_with = "dashboards")]
+    #[arg(long, conflicts_with = "dashboards")]
     pub no_dashboards: bool,
     /// Also redact matches of this regular expression, such as email addresses; can be repeated
     #[arg(long, value_name = "REGEX")]

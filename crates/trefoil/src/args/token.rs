@@ -57,7 +57,7 @@ pub struct CreateTokenOptions {
     #[arg(long)]
     pub silences: bool,
     /// Permit changes of dashboards and saved views
-    #[arg(long, alias = "boards")]
+    #[arg(long)]
     pub dashboards: bool,
     /// Permit requests that concern all tenants, such as `/metrics`, `/config` and `/flush`
     #[arg(long)]

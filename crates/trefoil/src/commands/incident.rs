@@ -13,19 +13,18 @@ use std::path::{Path, PathBuf};
 /// Runs `trefoil incident`.
 pub async fn run(options: IncidentOptions) -> Result<()> {
     let (start_ns, end_ns) = options.range.resolve(Clock::System.now_ns())?;
-    // Servers of earlier releases know only `board` and `no_boards`, and would ignore the standard names.
     let mut params = vec![
         ("start", model::time::rfc3339(start_ns)),
         ("end", model::time::rfc3339(end_ns)),
         ("title", options.title.unwrap_or_default()),
-        ("no_boards", options.no_dashboards.to_string()),
+        ("no_dashboards", options.no_dashboards.to_string()),
         ("keep_secrets", options.keep_secrets.to_string()),
     ];
     for (name, values) in [
         ("service", options.services),
         ("logs", options.logs),
         ("metrics", options.metrics),
-        ("board", options.dashboards),
+        ("dashboard", options.dashboards),
         ("redact", options.redact),
     ] {
         params.extend(values.into_iter().map(|value| (name, value)));

@@ -57,7 +57,7 @@ async fn every_api_has_the_limit_and_long_lists_are_whole() {
     for (method, path, body) in [
         (Method::POST, "/api/dashboards/db", &save),
         (Method::POST, OBJECTS, &json!({"kind": "Dashboard", "spec": dashboard})),
-        (Method::PUT, "/trefoil/api/v1/documents/board/more", &dashboard),
+        (Method::PUT, "/trefoil/api/v1/documents/dashboard/more", &dashboard),
     ] {
         let (status, text) = call(&server, "", method, path, body).await;
         assert!(status == 400 && text.contains("raise max_dashboards_count"), "{path}: {status} {text}");

@@ -48,7 +48,7 @@ async fn has_only_the_service(opened: &Viewer) {
     assert_eq!(values("traces", "resource.service.name").await, json!(["cart", "web"]), "the trace is whole");
     assert_eq!(opened.tool("search", json!({})).await["lines"], 32, "errors, login and deployment");
     assert_eq!(opened.tool("search", json!({"service": "trefoil"})).await["lines"], 1, "the alert");
-    let boards = opened.get("documents/board").await;
+    let boards = opened.get("documents/dashboard").await;
     assert_eq!(
         boards["documents"].as_array().unwrap().iter().map(|one| &one["title"]).collect::<Vec<_>>(),
         ["cart"]
@@ -70,7 +70,7 @@ async fn places_of_the_password(opened: &Viewer) -> [String; 3] {
     let line = opened.tool("search", json!({"text": "login"})).await["groups"][0]["text"].take();
     let span =
         opened.tool("trace", json!({"id": TRACE})).await["spans"][1]["attributes"]["db.password"].take();
-    let board = opened.get("documents/board/cart").await["description"].take();
+    let board = opened.get("documents/dashboard/cart").await["description"].take();
     [line, span, board].map(|text| text.as_str().unwrap().rsplit('=').next().unwrap().to_owned())
 }
 
@@ -92,7 +92,7 @@ async fn a_file_shows_an_incident_without_its_server() {
         (&clean, ["cart", "web"], "File exists"),
         (&damaged, ["no", "such"], "have no data"),
         (&damaged, ["--dashboard", "none"], "no dashboard has"),
-        (&damaged, ["--board", "none"], "no dashboard has"),
+        (&damaged, ["--dashboard", "none"], "no dashboard has"),
         (&damaged, ["--from", "-3d"], "exceeds the limit"),
     ] {
         let error = String::from_utf8(save(file, &more).output().unwrap().stderr).unwrap();
@@ -108,7 +108,7 @@ async fn a_file_shows_an_incident_without_its_server() {
     let [line, span, board] = places_of_the_password(&opened).await;
     assert!(line.starts_with("REDACTED-") && line == span && line == board, "{line} {span} {board}");
     for (method, path) in
-        [(Method::POST, "/loki/api/v1/push"), (Method::PUT, "/trefoil/api/v1/documents/board/a")]
+        [(Method::POST, "/loki/api/v1/push"), (Method::PUT, "/trefoil/api/v1/documents/dashboard/a")]
     {
         assert_eq!(send(method, &format!("{}{path}", opened.url), "", &json!({})).await.0, 403, "{path}");
     }

@@ -80,7 +80,7 @@ fn alerts(index: usize, text_bytes: usize) -> (Method, String, String) {
 fn on_call_override(index: usize) -> (Method, String, String) {
     let start_ns = now_ns() + (index % 20_000) as i64 * HOUR_NS;
     let body = json!({"person": "second", "start": rfc3339(start_ns), "end": rfc3339(start_ns + HOUR_NS)});
-    post("/trefoil/api/v1/on-call/shop/covers", &body)
+    post("/trefoil/api/v1/on-call/shop/overrides", &body)
 }
 
 fn dashboard(index: usize) -> (Method, String, String) {

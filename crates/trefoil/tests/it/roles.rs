@@ -29,9 +29,9 @@ async fn restricted_tokens_stay_restricted_after_a_restart() {
     }
     let in_file = format!("--config.file {}", server.config().display());
     let at_server = format!("--addr {} --token {}", server.admin().url, server.admin().token);
-    let readers: [Client; 2] = [(in_file, "--boards"), (at_server, "--dashboards")].map(|(place, flag)| {
+    let readers: [Client; 2] = [in_file, at_server].map(|place| {
         let create = format!(
-            "token create {place} --tenant fake --read {flag} --selector {{namespace=\"shop\",a=\"\"}}"
+            "token create {place} --tenant fake --read --dashboards --selector {{namespace=\"shop\",a=\"\"}}"
         );
         assert!(run(&format!("{create} --hide mails")).unwrap_err().contains("no rule \"mails\""));
         assert!(run(&format!("{create} --push")).unwrap_err().contains("separate token"));

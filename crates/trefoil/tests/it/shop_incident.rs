@@ -110,7 +110,7 @@ impl Shop {
             let board = json!({"title": service, "description": format!("log in with password={PASSWORD}"), "panels": []});
             self.write(
                 Method::PUT,
-                &format!("/trefoil/api/v1/documents/board/{service}"),
+                &format!("/trefoil/api/v1/documents/dashboard/{service}"),
                 &self.writer,
                 board,
             )

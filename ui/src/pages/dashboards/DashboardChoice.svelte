@@ -41,7 +41,7 @@
 
   /** The dashboard that got the last panel comes first. */
   async function destinations(signal: AbortSignal): Promise<Destination[]> {
-    const [all, folders] = await Promise.all([listDocuments('board', signal), foldersForPermissions(signal)])
+    const [all, folders] = await Promise.all([listDocuments('dashboard', signal), foldersForPermissions(signal)])
     const entries = all
       .filter(({ readOnly, folder }) => !readOnly && canEditIn(folder, folders))
       .map(({ name, title }) => ({ value: name, label: title, detail: name === lastDashboard() ? 'last used' : '' }))
@@ -52,8 +52,8 @@
   async function add({ value, newTitle }: Destination): Promise<void> {
     const trees = await parseAll()
     const title = typedTitle ?? titleOf(trees)
-    const name = newTitle ? newDashboardName(newTitle, await listDocuments('board')) : value
-    const stored = newTitle ? undefined : await readDocument('board', name)
+    const name = newTitle ? newDashboardName(newTitle, await listDocuments('dashboard')) : value
+    const stored = newTitle ? undefined : await readDocument('dashboard', name)
     if (stored && isConverted(stored.content) && !confirm(conversionNote(stored.content))) return
     const dashboard = stored
       ? dashboardOf(stored.content)
@@ -62,7 +62,7 @@
       const panel = panelFor(target, trees, language)
       return { ...panel, title, options: { ...panel.options, ...options } }
     }
-    const version = await writeDocument('board', name, addPanel(dashboard, panelOn(dashboard)), stored?.version)
+    const version = await writeDocument('dashboard', name, addPanel(dashboard, panelOn(dashboard)), stored?.version)
     // Unsaved edits get the panel too, so that saving them neither conflicts with it nor removes it.
     const draft = draftOf(name)
     if (draft && draft.version === stored?.version) {

@@ -77,7 +77,7 @@
   let dialog = $state.raw<'settings' | 'variables' | 'versions' | 'notes' | undefined>()
   let edited = $state.raw<{ panel: Panel; values: Values; isNew: boolean } | undefined>()
 
-  const stored = ask((signal) => readDocument<object>('board', name, signal))
+  const stored = ask((signal) => readDocument<object>('dashboard', name, signal))
   const saved = $derived(stored.data && dashboardOf(stored.data.content))
   /** Dashboards from files of the server have no version, and nobody can change them here. */
   const isReadOnly = $derived(stored.data !== undefined && stored.data.version === '')
@@ -88,7 +88,7 @@
   const dashboard = $derived(history.present ?? (saved && withAlertThresholds(saved, alerts)))
   const isMissing = $derived(stored.error?.status === 404)
   const isLinked = $derived(dashboard !== undefined && hasLinks(dashboard))
-  const dashboards = ask((signal) => (isLinked || isMissing ? listDocuments('board', signal) : undefined))
+  const dashboards = ask((signal) => (isLinked || isMissing ? listDocuments('dashboard', signal) : undefined))
   // The address may have the uid instead of the name, which differs for a provisioned dashboard.
   $effect(() => {
     const found = isMissing && dashboards.data?.find((one) => one.uid === name && one.name !== name)
@@ -215,7 +215,7 @@
   async function save(expectedVersion?: string): Promise<void> {
     if (!history.present) return stopEditing()
     try {
-      version = await writeDocument('board', name, history.present, expectedVersion)
+      version = await writeDocument('dashboard', name, history.present, expectedVersion)
       stored.again()
       dashboards.again()
       notice.show('Saved.')

@@ -27,7 +27,7 @@
   import { STARTER } from './starter'
 
   const opened = $derived(route.get('dashboard'))
-  const dashboards = ask((signal) => (opened ? undefined : listDocuments('board', signal)))
+  const dashboards = ask((signal) => (opened ? undefined : listDocuments('dashboard', signal)))
   const folders = ask((signal) => (opened ? undefined : listDocuments('folder', signal)))
 
   // The server redirects Grafana's addresses here with the uid, which can differ from the name of the dashboard.
@@ -58,10 +58,10 @@
   async function writeNew(name: string, content: object): Promise<void> {
     const { uid, folder: wanted } = dashboardOf(content)
     const folder = await writableFolder(wanted, folderPath)
-    await writeDocument('board', name, relocated(content, { folder })).catch((error: unknown) => {
+    await writeDocument('dashboard', name, relocated(content, { folder })).catch((error: unknown) => {
       // A dashboard that the user cannot see may have the same uid.
       if (!uid || asApiError(error).status !== 403) throw error
-      return writeDocument('board', name, relocated(content, { folder, uid: undefined }))
+      return writeDocument('dashboard', name, relocated(content, { folder, uid: undefined }))
     })
   }
 
@@ -74,7 +74,7 @@
     const canReplace = taken && !taken.readOnly && canEditIn(taken.folder, folders.data ?? [])
     const replaces = canReplace && confirm(`“${taken.title}” has the same uid. Replace it? Cancel imports a copy.`)
     const name = replaces ? taken.name : nameOf(title)
-    if (replaces) await writeDocument('board', name, relocated(content, { title, folder: taken.folder }))
+    if (replaces) await writeDocument('dashboard', name, relocated(content, { title, folder: taken.folder }))
     else await writeNew(name, relocated(content, { title, ...(taken && { uid: undefined }) }))
     imported = [...imported, { name, title, content }]
   }
@@ -113,7 +113,7 @@
     const dashboard = dashboardOf(content)
     const title = `${dashboard.title ?? 'Dashboard'} (copy)`
     try {
-      const name = unusedName(title, 'dashboard', await listDocuments('board'))
+      const name = unusedName(title, 'dashboard', await listDocuments('dashboard'))
       const tags = dashboard.tags?.filter((tag) => tag !== INTEGRATION_TAG)
       await writeNew(name, relocated(content, { title, uid: undefined, metadata: undefined, tags }))
       notice.show(`You are editing the copy “${title}”. The original stays unchanged.`)
@@ -128,7 +128,7 @@
   async function remove({ name, title }: DocumentEntry): Promise<void> {
     if (!confirm(`Delete the dashboard “${title}”?`)) return
     try {
-      await deleteDocument('board', name)
+      await deleteDocument('dashboard', name)
       deleted = name
       dashboards.again()
     } catch (error) {

@@ -21,7 +21,7 @@
     // The folder decides who sees the dashboard.
     if (isHomeless && !confirm('Its folder no longer exists. Restore the dashboard outside of folders?')) return
     // Version 0 fails if somebody has taken the name since.
-    await writeDocument('board', name, isHomeless ? relocated(content, { folder: undefined }) : content, '"0"')
+    await writeDocument('dashboard', name, isHomeless ? relocated(content, { folder: undefined }) : content, '"0"')
     restored()
   }
 </script>

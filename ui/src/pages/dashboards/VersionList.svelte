@@ -38,7 +38,7 @@
       const content = await readVersion(name, version)
       const old = dashboardOf(content)
       // The folder decides who sees the dashboard, so it is not restored.
-      await writeDocument('board', name, old.folder === folder ? content : relocated(content, { folder }))
+      await writeDocument('dashboard', name, old.folder === folder ? content : relocated(content, { folder }))
       notice.show(`Version ${version} was restored.`)
       restored()
     } catch (error) {

@@ -39,7 +39,7 @@
     if (servers.length === 0) return null
     const instancesOf = (all: typeof servers) => [...new Set(all.map(({ labels }) => labels.instance ?? ''))]
     const own = instancesOf(servers.filter(({ labels }) => isOwn(labels)))
-    const dashboard = dashboardOf((await readDocument<object>('board', name, signal)).content)
+    const dashboard = dashboardOf((await readDocument<object>('dashboard', name, signal)).content)
     const values = await loadVariables(dashboard, (variable) => (variable === 'instance' ? own : []), range, signal)
     return { dashboard, values, range, own, all: instancesOf(servers) }
   }

@@ -42,7 +42,7 @@
       end: new Date(range.endMs).toISOString(),
       title,
       service: chosen,
-      no_boards: String(!hasDashboards),
+      no_dashboards: String(!hasDashboards),
       keep_secrets: String(!removesSecrets),
       redact: (removesSecrets && expression) || undefined,
     }

@@ -42,7 +42,7 @@ fn with_dashboards(bucket: &Bucket, directory: &str) -> Context {
 #[tokio::test]
 async fn documents_are_written_changed_listed_and_deleted() {
     let mut context = Context::with_store(Arc::new(MemoryStore::new()), Pool::new(1).unwrap());
-    assert_eq!(call(&context, "GET", "board", "", "").await.0, 501);
+    assert_eq!(call(&context, "GET", "dashboard", "", "").await.0, 501);
     context = context.with(|parts| {
         parts.services.dashboards = Some(dashboards::DashboardStore::new(
             Documents::in_memory(StateKind::Dashboards),
@@ -51,42 +51,26 @@ async fn documents_are_written_changed_listed_and_deleted() {
         ));
     });
     let call = async |method, path, version, body| call(&context, method, path, version, body).await;
-    assert_eq!(call("GET", "board/shop", "", "").await.0, 404);
-    assert_eq!(call("PUT", "board/shop", "", r#"{"title":"Shop","x":1}"#).await.1, "\"1\"");
-    assert_eq!(call("PUT", "board/a-b", "", r#"{"title":"A"}"#).await.0, 204);
+    assert_eq!(call("GET", "dashboard/shop", "", "").await.0, 404);
+    assert_eq!(call("PUT", "dashboard/shop", "", r#"{"title":"Shop","x":1}"#).await.1, "\"1\"");
+    assert_eq!(call("PUT", "dashboard/a-b", "", r#"{"title":"A"}"#).await.0, 204);
     assert_eq!(
-        call("GET", "board/shop", "", "").await,
+        call("GET", "dashboard/shop", "", "").await,
         (200, "\"1\"".into(), r#"{"title":"Shop","x":1}"#.into())
     );
-    assert_eq!(call("PUT", "board/shop", "\"1\"", r#"{"title":"New"}"#).await.1, "\"2\"");
-    assert_eq!(call("PUT", "board/shop", "\"1\"", r#"{"title":"Late"}"#).await.0, 412);
-    let list = call("GET", "board", "", "").await.2;
+    assert_eq!(call("PUT", "dashboard/shop", "\"1\"", r#"{"title":"New"}"#).await.1, "\"2\"");
+    assert_eq!(call("PUT", "dashboard/shop", "\"1\"", r#"{"title":"Late"}"#).await.0, 412);
+    let list = call("GET", "dashboard", "", "").await.2;
     assert_eq!(list, r#"{"documents":[{"name":"a-b","title":"A"},{"name":"shop","title":"New"}]}"#);
     assert_eq!(call("GET", "view", "", "").await.2, r#"{"documents":[]}"#);
-    assert_eq!(call("DELETE", "board/shop", "", "").await.0, 204);
-    assert_eq!(call("GET", "board/shop", "", "").await.0, 404);
-    assert_eq!(call("PUT", "board/shop", "", r#"{"title":"Again"}"#).await.1, "\"4\"");
+    assert_eq!(call("DELETE", "dashboard/shop", "", "").await.0, 204);
+    assert_eq!(call("GET", "dashboard/shop", "", "").await.0, 404);
+    assert_eq!(call("PUT", "dashboard/shop", "", r#"{"title":"Again"}"#).await.1, "\"4\"");
     for (path, body, status) in
-        [("board/Shop", "{}", 400), ("board/x", "[]", 400), ("board/x", "{", 400), ("song/x", "{}", 404)]
+        [("dashboard/Shop", "{}", 400), ("dashboard/x", "[]", 400), ("dashboard/x", "{", 400), ("song/x", "{}", 404), ("board/x", "{}", 404)]
     {
         assert_eq!(call("PUT", path, "", body).await.0, status, "{path} {body}");
     }
-}
-
-#[tokio::test]
-async fn both_names_of_the_kind_reach_the_same_dashboards() {
-    let context = with_dashboards(&Bucket::memory(), "");
-    assert_eq!(call(&context, "PUT", "dashboard/shop", "", r#"{"title":"One"}"#).await.1, "\"1\"");
-    assert_eq!(call(&context, "PUT", "board/shop", "\"1\"", r#"{"title":"Two"}"#).await.1, "\"2\"");
-    for kind in ["dashboard", "board"] {
-        let list = call(&context, "GET", kind, "", "").await.2;
-        assert_eq!(list, r#"{"documents":[{"name":"shop","title":"Two"}]}"#);
-        let request = Request::get(format!("/trefoil/api/v1/versions/{kind}/shop/1")).body(Body::empty());
-        let response = crate::router::http(&context, "").oneshot(request.unwrap()).await.unwrap();
-        assert_eq!(response.into_body().collect().await.unwrap().to_bytes(), r#"{"title":"One"}"#);
-    }
-    assert_eq!(call(&context, "DELETE", "dashboard/shop", "", "").await.0, 204);
-    assert_eq!(call(&context, "GET", "board/shop", "", "").await.0, 404);
 }
 
 #[tokio::test]
@@ -96,14 +80,14 @@ async fn dashboards_of_the_operator_are_files() {
     std::fs::write(directory.path().join("notes.txt"), "no board").unwrap();
     let bucket = Bucket::memory();
     let context = with_dashboards(&bucket, directory.path().to_str().unwrap());
-    let list = call(&context, "GET", "board", "", "").await.2;
+    let list = call(&context, "GET", "dashboard", "", "").await.2;
     assert_eq!(list, r#"{"documents":[{"name":"file-node","title":"Node","readOnly":true}]}"#);
-    assert_eq!(call(&context, "GET", "board/file-node", "", "").await.2, r#"{"title":"Node"}"#);
-    assert_eq!(call(&context, "GET", "board/file-..%2Fnode", "", "").await.0, 404);
-    let (status, _, text) = call(&context, "PUT", "board/file-node", "", r#"{"title":"Mine"}"#).await;
+    assert_eq!(call(&context, "GET", "dashboard/file-node", "", "").await.2, r#"{"title":"Node"}"#);
+    assert_eq!(call(&context, "GET", "dashboard/file-..%2Fnode", "", "").await.0, 404);
+    let (status, _, text) = call(&context, "PUT", "dashboard/file-node", "", r#"{"title":"Mine"}"#).await;
     assert_eq!(status, 409);
     assert!(text.contains("save a copy under another name"), "{text}");
-    assert_eq!(call(&context, "DELETE", "board/file-node", "", "").await.0, 409);
+    assert_eq!(call(&context, "DELETE", "dashboard/file-node", "", "").await.0, 409);
 }
 
 #[tokio::test]
@@ -111,10 +95,10 @@ async fn a_file_hides_the_stored_dashboard_of_its_name() {
     let directory = tempfile::tempdir().unwrap();
     let bucket = Bucket::memory();
     let context = with_dashboards(&bucket, "");
-    assert_eq!(call(&context, "PUT", "board/file-node", "", r#"{"title":"Mine"}"#).await.0, 204);
+    assert_eq!(call(&context, "PUT", "dashboard/file-node", "", r#"{"title":"Mine"}"#).await.0, 204);
     std::fs::write(directory.path().join("node.json"), r#"{"title":"Node"}"#).unwrap();
     let context = with_dashboards(&bucket, directory.path().to_str().unwrap());
-    let list = call(&context, "GET", "board", "", "").await.2;
+    let list = call(&context, "GET", "dashboard", "", "").await.2;
     assert_eq!(list, r#"{"documents":[{"name":"file-node","title":"Node","readOnly":true}]}"#);
 }
 
@@ -124,7 +108,7 @@ async fn versions_of_dashboards_are_kept() {
     let context = with_dashboards(&bucket, "");
     let context = context.with(|parts| parts.core.clock = base::Clock::manual(5_000_000_000));
     let get = async |path: &str| {
-        let request = Request::get(format!("/trefoil/api/v1/versions/board/{path}"));
+        let request = Request::get(format!("/trefoil/api/v1/versions/dashboard/{path}"));
         let response = crate::router::http(&context, "").oneshot(request.body(Body::empty()).unwrap());
         let response = response.await.unwrap();
         let status = response.status().as_u16();
@@ -133,9 +117,9 @@ async fn versions_of_dashboards_are_kept() {
     };
     assert_eq!(get("shop").await, (200, r#"{"versions":[]}"#.into()));
     for title in ["One", "Two"] {
-        call(&context, "PUT", "board/shop", "", &format!(r#"{{"title":"{title}"}}"#)).await;
+        call(&context, "PUT", "dashboard/shop", "", &format!(r#"{{"title":"{title}"}}"#)).await;
     }
-    call(&context, "DELETE", "board/shop", "", "").await;
+    call(&context, "DELETE", "dashboard/shop", "", "").await;
     let list = r#"{"versions":[{"version":3,"savedMs":5000,"isDeleted":true},{"version":2,"savedMs":5000},{"version":1,"savedMs":5000}]}"#;
     assert_eq!(get("shop").await, (200, list.into()));
     assert_eq!(get("shop/1").await, (200, r#"{"title":"One"}"#.into()));
@@ -143,10 +127,10 @@ async fn versions_of_dashboards_are_kept() {
     // Dashboards that were written before there was a history keep their last version.
     let old = |_| Ok(tenant_state::Edit::Replace(br#"{"title":"Old"}"#.to_vec(), ()));
     Documents::open(&bucket, StateKind::Dashboards).update("fake/board/old", old).await.unwrap();
-    call(&context, "PUT", "board/old", "\"1\"", r#"{"title":"New"}"#).await;
+    call(&context, "PUT", "dashboard/old", "\"1\"", r#"{"title":"New"}"#).await;
     assert_eq!(get("old/1").await, (200, r#"{"title":"Old"}"#.into()));
     for number in 0..60 {
-        call(&context, "PUT", "board/busy", "", &format!(r#"{{"title":"{number}"}}"#)).await;
+        call(&context, "PUT", "dashboard/busy", "", &format!(r#"{{"title":"{number}"}}"#)).await;
     }
     assert_eq!((get("busy/10").await.0, get("busy/11").await.0), (404, 200));
 }
@@ -156,9 +140,9 @@ async fn lists_show_what_boards_say_of_themselves() {
     let bucket = Bucket::memory();
     let context = with_dashboards(&bucket, "");
     let object = r#"{"apiVersion":"dashboard.grafana.app/v2","metadata":{"name":"Ab","annotations":{"grafana.app/folder":"f"}},"spec":{"title":"New","tags":["x"]}}"#;
-    call(&context, "PUT", "board/a", "", object).await;
-    call(&context, "PUT", "board/b", "", r#"{"title":"Odd","uid":7,"tags":null,"folder":"f"}"#).await;
-    let list = call(&context, "GET", "board", "", "").await.2;
+    call(&context, "PUT", "dashboard/a", "", object).await;
+    call(&context, "PUT", "dashboard/b", "", r#"{"title":"Odd","uid":7,"tags":null,"folder":"f"}"#).await;
+    let list = call(&context, "GET", "dashboard", "", "").await.2;
     let expected = r#"{"documents":[{"name":"a","title":"New","uid":"Ab","tags":["x"],"folder":"f"},{"name":"b","title":"Odd","folder":"f"}]}"#;
     assert_eq!(list, expected);
 }

@@ -122,7 +122,7 @@ async fn boards_and_folders_are_found() {
     }
     // A dashboard of the UI has a name, and no uid.
     let page = json!({"title": "By hand", "panels": []});
-    client.call("PUT", "/trefoil/api/v1/documents/board/by-hand", page).await;
+    client.call("PUT", "/trefoil/api/v1/documents/dashboard/by-hand", page).await;
     let titles = async |query: &str| {
         let (_, found) = client.get(&format!("/api/search?{query}")).await;
         let titles = found.as_array().unwrap().iter().map(|one| one["title"].as_str().unwrap().to_owned());
@@ -289,7 +289,7 @@ async fn grafanactl_pushes_and_pulls_objects() {
 async fn classic_boards_are_objects_too() {
     let client = Client::new();
     let board = json!({"title": "Orders", "uid": "orders", "panels": [], "folder": "shop"});
-    client.call("PUT", "/trefoil/api/v1/documents/board/orders", board).await;
+    client.call("PUT", "/trefoil/api/v1/documents/dashboard/orders", board).await;
     let path = "/apis/dashboard.grafana.app/v1/namespaces/default/dashboards/orders";
     let (_, object) = client.get(path).await;
     assert_eq!(object["spec"], json!({"title": "Orders", "panels": []}));

@@ -177,8 +177,8 @@ async fn parts_of_writing_are_permitted_alone() {
         ("PUT", "/trefoil/api/v1/alertmanager", Permission::Rules),
         ("POST", "/alertmanager/api/v2/silences", Permission::Silences),
         ("DELETE", "/api/v2/silence/x", Permission::Silences),
-        ("POST", "/trefoil/api/v1/on-call/x/covers", Permission::Silences),
-        ("PUT", "/trefoil/api/v1/documents/board/x", Permission::Dashboards),
+        ("POST", "/trefoil/api/v1/on-call/x/overrides", Permission::Silences),
+        ("PUT", "/trefoil/api/v1/documents/dashboard/x", Permission::Dashboards),
     ] {
         for (permission, secret) in &server.of_parts {
             let status = server.status(secret, method, path).await;

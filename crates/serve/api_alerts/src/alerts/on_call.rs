@@ -1,4 +1,4 @@
-//! `/trefoil/api/v1/on-call`: on-call schedules with their overrides, also as calendars. `covers` is an alias of `overrides` in paths.
+//! `/trefoil/api/v1/on-call`: on-call schedules with their overrides, also as calendars.
 
 use super::{alertmanager, json_response, parse_body, write_json};
 use ::alertmanager::schedule::{Override, Shift};

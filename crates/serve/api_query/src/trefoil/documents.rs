@@ -71,15 +71,17 @@ pub(crate) fn list_reply(context: &Context, tenants: &Tenants, entries: usize) -
     ListReply::new(context, tenants.single()?, entries as u64 * LISTED_BYTES)
 }
 
-/// Parses the kind in a path. Dashboards are stored as `board`, which stays valid as an alias of `dashboard`.
+/// Parses the kind in a path.
 fn parse_kind(name: &str) -> HttpResult<Kind> {
-    if name == "dashboard" {
-        return Ok(Kind::Dashboard);
+    match name {
+        "dashboard" => Ok(Kind::Dashboard),
+        "folder" => Ok(Kind::Folder),
+        "view" => Ok(Kind::View),
+        _ => {
+            let text = format!("there are no documents of the kind {name:?}; use dashboard, folder or view");
+            Err(HttpError::new(StatusCode::NOT_FOUND, text))
+        }
     }
-    Kind::parse(name).map_err(|_| {
-        let text = format!("there are no documents of the kind {name:?}; use dashboard, folder or view");
-        HttpError::new(StatusCode::NOT_FOUND, text)
-    })
 }
 
 /// Returns names and titles, sorted by title.

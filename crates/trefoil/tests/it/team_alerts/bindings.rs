@@ -48,7 +48,7 @@ async fn a_binding_holds_only_in_its_folders() {
     for (folder, is_own) in [("bank", false), ("sandbox", true)] {
         admin.expect(200, Method::POST, "/api/folders", json!({"uid": folder, "title": folder})).await;
         let dashboard = json!({"title": "Sales", "folder": folder});
-        admin.expect(204, Method::PUT, "/trefoil/api/v1/documents/board/sales", dashboard).await;
+        admin.expect(204, Method::PUT, "/trefoil/api/v1/documents/dashboard/sales", dashboard).await;
         let (_, answer) = sandbox.send(Method::POST, "/trefoil/api/v1/reports/sales", Value::Null).await;
         assert_eq!(answer.to_string().contains("has no entry"), !is_own, "{answer}");
     }
@@ -80,10 +80,11 @@ async fn hidden_values_cannot_be_read_from_notifications() {
         assert_eq!(support.get(&path).await["data"]["result"], json!([]));
     }
 
-    let (covers, mut body) = ("/trefoil/api/v1/on-call/shop/covers", on_call_override());
-    support.expect(200, Method::POST, covers, body.clone()).await;
+    let overrides = "/trefoil/api/v1/on-call/shop/overrides";
+    let mut body = on_call_override();
+    support.expect(200, Method::POST, overrides, body.clone()).await;
     body["person"] = "support".into();
-    support.expect(403, Method::POST, covers, body).await;
+    support.expect(403, Method::POST, overrides, body).await;
     support.expect(403, Method::PUT, "/trefoil/api/v1/on-call/shop/calendar", Value::Null).await;
 }
 

@@ -8,7 +8,7 @@
   let { panel }: { panel: Panel } = $props()
 
   const wanted = $derived(String(panel.options?.query ?? '').toLowerCase())
-  const dashboards = ask((signal) => listDocuments('board', signal))
+  const dashboards = ask((signal) => listDocuments('dashboard', signal))
 </script>
 
 <ul>

@@ -30,23 +30,23 @@ async fn other_folders_cannot_be_read() {
         (200, "/api/search"),
         (200, "/api/folders"),
         (200, "/api/dashboards/tags"),
-        (200, &format!("{DOCUMENTS}/board")),
+        (200, &format!("{DOCUMENTS}/dashboard")),
         (200, &format!("{DOCUMENTS}/folder")),
         (200, &format!("{OBJECTS}/search")),
         (200, &format!("{OBJECTS}/dashboards")),
         (404, &format!("{OBJECTS}/dashboards/in-pay")),
-        (404, &format!("{DOCUMENTS}/board/top")),
+        (404, &format!("{DOCUMENTS}/dashboard/top")),
         (404, "/api/dashboards/uid/in-pay"),
         (404, "/api/folders/pay"),
         (404, &format!("/api/folders/id/{}", dashboards::number_of("pay"))),
-        (404, "/trefoil/api/v1/versions/board/in-pay/1"),
+        (404, "/trefoil/api/v1/versions/dashboard/in-pay/1"),
     ] {
         let call = format!("GET {path}");
         assert!(server.expect(200, "reads-all", &call, "").await.contains("hush"), "{path}");
         let text = server.expect(status, "shop-folder", &call, "").await;
         assert!(!text.contains("hush") && text.contains("Shop") == (status == 200), "{path}: {text}");
     }
-    let text = server.expect(400, "shop-folder", "GET /trefoil/api/v1/incident?board=in-pay", "").await;
+    let text = server.expect(400, "shop-folder", "GET /trefoil/api/v1/incident?dashboard=in-pay", "").await;
     assert!(text.contains("in-pay"), "{text}");
 }
 
@@ -70,8 +70,8 @@ async fn other_folders_cannot_be_changed() {
         ("POST /api/folders/web/move", r#"{"parentUid": "pay"}"#),
         ("DELETE /api/folders/pay", ""),
         (&format!("POST {OBJECTS}/dashboards"), &object),
-        (&format!("DELETE {DOCUMENTS}/board/top"), ""),
-        (&format!("PUT {DOCUMENTS}/board/alias"), r#"{"title": "a", "uid": "in-pay", "folder": "shop"}"#),
+        (&format!("DELETE {DOCUMENTS}/dashboard/top"), ""),
+        (&format!("PUT {DOCUMENTS}/dashboard/alias"), r#"{"title": "a", "uid": "in-pay", "folder": "shop"}"#),
         (&format!("PUT {DOCUMENTS}/folder/alias"), r#"{"title": "a", "uid": "pay", "folder": "shop"}"#),
     ] {
         server.expect(403, "reads-all", call, body).await;
@@ -109,7 +109,7 @@ async fn a_role_holds_below_its_folder_but_not_above() {
 async fn versions_name_the_person_and_stay_with_their_folder() {
     let server = server().await;
     server.expect(200, "editor", SAVE, &saved("top", "moved", "shop")).await;
-    server.expect(404, "shop-folder", "GET /trefoil/api/v1/versions/board/top/1", "").await;
+    server.expect(404, "shop-folder", "GET /trefoil/api/v1/versions/dashboard/top/1", "").await;
     server.expect(200, "editor", "DELETE /api/folders/pay", "").await;
     server
         .expect(
@@ -120,7 +120,7 @@ async fn versions_name_the_person_and_stay_with_their_folder() {
         )
         .await;
     server.expect(200, "shop-folder", SAVE, &saved("in-pay", "again", "pay")).await;
-    let text = server.expect(200, "shop-folder", "GET /trefoil/api/v1/versions/board/in-pay", "").await;
+    let text = server.expect(200, "shop-folder", "GET /trefoil/api/v1/versions/dashboard/in-pay", "").await;
     let author = r#""by":"shop-folder","issuer":"proxy","subject":"shop-folder""#;
     assert!(text.contains(author) && !text.contains("editor"), "{text}");
 }
