@@ -454,7 +454,8 @@ pub const OTHER_KEYS: &Table<'_> = &[
         OWN_LOG,
     ),
     ("server.cluster_validation|http_listen_network|http_server_read_header_timeout", FIXED),
-    ("trefoil.boards_directory", refused("the key was renamed; write `trefoil.dashboards_directory`")),
+    // A prefix, because a rejected key that is named in full in this section would count as protective.
+    ("trefoil.boards_", refused("the key was renamed; write `trefoil.dashboards_directory`")),
     ("reports.boards", refused("the key was renamed; write `reports.dashboards`, with `dashboard` in its items")),
 ];
 
