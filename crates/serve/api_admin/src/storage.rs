@@ -10,7 +10,7 @@ use http::StatusCode;
 use model::Signal;
 
 /// `/flush`: flushes all in-memory data to blocks. A backup passes the `installation` whose storage it copies, because flushing a different
-/// server at the same address would prove nothing. Older releases ignore that parameter, so a verified flush returns a different status.
+/// server at the same address would prove nothing. Loki and Mimir ignore that parameter, so a verified flush returns a different status.
 pub async fn flush(_: Administrator, State(context): State<Context>, params: Params) -> HttpResult {
     let expected = params.get("installation");
     if !expected.is_empty() && context.cluster().installation().await?.as_deref() != Some(expected) {

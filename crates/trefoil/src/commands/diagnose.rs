@@ -118,7 +118,7 @@ fn finding_lines(finding: &Value, colors: Colors) -> Vec<String> {
         .extend(finding["partOf"].as_str().map(|_| format!("probably part of {}", text(&finding["partOf"]))));
     facts.push(format!("id {}", text(&finding["id"])));
     let summary = if finding["section"] == "now" { colors.error(&summary) } else { summary };
-    // An older server sends no headline.
+    // Findings that an incident file has stored may have no headline.
     let mut lines = Vec::from_iter(finding.get("headline").map(|headline| colors.bold(&text(headline))));
     lines.extend([summary, colors.dim(&facts.join(", "))]);
     for (field, label) in [("affected", "Affected"), ("candidates", "Other candidates")] {

@@ -20,7 +20,7 @@ use crate::args::ImportOptions;
 use crate::terminal::{Colors, ProgressBar, count_text, time_text};
 use anyhow::{Result, anyhow, bail};
 use base::unit::MS_NS;
-use destination::{Destination, UnstoredSamples};
+use destination::{Destination, UnstoredSamples, push_samples};
 use futures_util::{StreamExt as _, stream};
 use importer::metric_files::Source;
 use importer::samples::{Batch, KeptSamples, ReadOptions, ReadSummary, read_all};
@@ -87,8 +87,7 @@ async fn import_metrics(options: &ImportOptions) -> Result<()> {
         sources.extend(found);
     }
     let (from_ms, to_ms) = time_range(options)?;
-    let org_id = history::named_tenant(options).unwrap_or_default();
-    let destination = Destination::ask(&client, &org_id).await?;
+    let destination = Destination::ask(&client).await?;
     external_labels::check(&client, &sources, &labels).await?;
     let target = format!("{} {} {labels}", client.base_url(), destination.tenant);
     // An explicit start overrides the retention.
@@ -105,7 +104,7 @@ async fn import_metrics(options: &ImportOptions) -> Result<()> {
         // Fails only if the command has ended.
         let _ = result_sender.send(read_all(&read_sources, &starts, &read_options, &sender));
     })?;
-    let sent = send_all(&client, &destination, batches, &sources, &mut positions, options).await;
+    let sent = send_all(&client, batches, &sources, &mut positions, options).await;
     positions.save();
     let (sent, read) = (sent?, result.await?);
     print_summary(options, &sent, &read, started.elapsed());
@@ -133,7 +132,6 @@ fn time_range(options: &ImportOptions) -> Result<(i64, i64)> {
 /// Sends the batches in their order, several at a time, and notes how far the server has stored them.
 async fn send_all(
     client: &Client,
-    destination: &Destination,
     batches: mpsc::Receiver<Batch>,
     sources: &[Source],
     positions: &mut Positions,
@@ -147,7 +145,7 @@ async fn send_all(
         Some((batch, batches))
     });
     let answers =
-        waiting.map(|batch| push(client, destination, batch, options.restore_deleted)).buffered(PUSHES_MAX);
+        waiting.map(|batch| push(client, batch, options.restore_deleted)).buffered(PUSHES_MAX);
     let stop = stop_signal();
     tokio::pin!(answers, stop);
     loop {
@@ -183,11 +181,10 @@ async fn send_all(
 
 async fn push(
     client: &Client,
-    destination: &Destination,
     batch: Batch,
     restores_deleted: bool,
 ) -> Result<(Batch, UnstoredSamples)> {
-    let unstored = destination.push(client, &batch.body, batch.samples, restores_deleted).await?;
+    let unstored = push_samples(client, &batch.body, batch.samples, restores_deleted).await?;
     Ok((batch, unstored))
 }
 

@@ -1,7 +1,7 @@
 //! The servers that `trefoil setup` and `trefoil login` have stored for this user, and the one that commands use by default.
 //!
 //! Each profile applies to exactly one URL, because another scheme, port or path may be another server. The
-//! tokens have a file of their own, which older releases read too.
+//! tokens have a file of their own.
 
 use crate::args::ConnectionOptions;
 use anyhow::{Context as _, Result, bail};

@@ -116,17 +116,14 @@ async fn create(options: CreateTokenOptions) -> Result<()> {
 
 /// Returns the secret and the name.
 async fn create_at_server(client: &Client, request: &TokenRequest) -> Result<(String, String)> {
-    let mut body = json!({
+    let body = json!({
         "name": request.name,
         "tenants": request.tenants.iter().map(Tenant::as_str).collect::<Vec<_>>(),
         "permissions": request.permissions.given().map(Permission::name).collect::<Vec<_>>(),
         "expires": request.expires_ns.map(rfc3339),
+        "selectors": request.restriction.selectors,
+        "hide": request.restriction.hide,
     });
-    // An older server rejects these keys, so they are only sent where they matter.
-    if !request.restriction.is_empty() {
-        body["selectors"] = json!(request.restriction.selectors);
-        body["hide"] = json!(request.restriction.hide);
-    }
     let (status, text) = client.send(Method::POST, PATH, Some(&body)).await?;
     if status != 200 {
         bail!("{}", refusal(status, &text, PATH));
@@ -157,7 +154,7 @@ async fn list(options: &TokenStoreOptions) -> Result<()> {
         return Ok(());
     }
     for row in &mut rows {
-        // The permission `dashboards` is stored and sent as `boards`, which every release knows.
+        // The permission `dashboards` is stored and sent as `boards`.
         let words = row[PERMISSIONS_COLUMN].split(", ");
         let words: Vec<_> = words.map(|word| if word == "boards" { "dashboards" } else { word }).collect();
         row[PERMISSIONS_COLUMN] = words.join(", ");

@@ -51,7 +51,7 @@ pub fn to_query(text: &str) -> String {
     format!("{ALL_STREAMS} | search {}", GoQuoted(text.trim()))
 }
 
-/// Like [`to_query`], for Loki and earlier releases, which lack `| search`. It finds words only in the text of lines.
+/// Like [`to_query`], for Loki, which lacks `| search`. It finds words only in the text of lines.
 pub fn to_line_filters(text: &str) -> String {
     let filters = terms(text).into_iter().map(|term| {
         let operator = if term.is_excluded { "!~" } else { "|~" };

@@ -61,7 +61,7 @@ async fn flush_at(connection: &ConnectionOptions, installation: &str) -> Result<
     let response = while_waiting("flushing", client.send(Method::POST, &path, None)).await?;
     if accepted(response, PATH).context(client.shown_url())?.trim() != "flushed" {
         bail!(
-            "{} does not confirm that it uses this storage; it may run an earlier release",
+            "{} does not confirm that it uses this storage; is --addr the address of Trefoil?",
             client.shown_url()
         );
     }

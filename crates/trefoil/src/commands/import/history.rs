@@ -141,7 +141,7 @@ pub fn options(args: &ImportOptions, location: &str) -> Result<Options> {
 }
 
 /// Returns the tenant that `--header` or `--org-id` names.
-pub fn named_tenant(args: &ImportOptions) -> Option<String> {
+fn named_tenant(args: &ImportOptions) -> Option<String> {
     tenant_of_headers(&args.connection.header).or_else(|| args.connection.org_id.clone())
 }
 

@@ -33,7 +33,7 @@ async fn read(args: &ImportOptions) -> Result<Vec<StoredObjects>> {
         sources.push(history::options(args, location)?);
     }
     for (root, source) in args.paths.iter().filter_map(|path| bucket_around(path)) {
-        let destination = Destination::ask(&client, &history::named_tenant(args).unwrap_or_default()).await?;
+        let destination = Destination::ask(&client).await?;
         let tenants = vec![TenantChoice { source, new_name: Some(destination.tenant) }];
         sources.push(Options { tenants, ..history::options(args, &root)? });
     }

@@ -33,22 +33,12 @@ fn only_the_rejected_part_of_a_request_counts_as_rejected() {
     assert_eq!(add_up(&[stored, (403, "forbidden".to_owned())], 10), expected);
 }
 
-/// Imports one request into a server that answers GET at all other paths with `other`, POST there with 404, and [`LIVE_PATH`] with
-/// `live_status`. Returns the number of requests with samples that have reached [`LIVE_PATH`].
-async fn live_pushes(other: (u16, &'static str), live_status: u16) -> Result<usize> {
-    let (sender, mut received) = tokio::sync::mpsc::unbounded_channel();
-    let server =
-        axum::Router::new().fallback(move |method: Method, uri: axum::http::Uri, body: bytes::Bytes| {
-            let (status, text) = if uri.path() == LIVE_PATH {
-                sender.send(body).unwrap();
-                (live_status, "")
-            } else if method == Method::GET {
-                other
-            } else {
-                (404, "")
-            };
-            std::future::ready((StatusCode::from_u16(status).unwrap(), text))
-        });
+/// Returns a client of a server that answers GET with `description`, and POST with `push_status`.
+async fn client_of(description: (u16, &'static str), push_status: u16) -> Client {
+    let server = axum::Router::new().fallback(move |method: Method| {
+        let (status, text) = if method == Method::GET { description } else { (push_status, "") };
+        std::future::ready((StatusCode::from_u16(status).unwrap(), text))
+    });
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
     let addr = listener.local_addr().unwrap().to_string();
     tokio::spawn(async { axum::serve(listener, server).await });
@@ -57,20 +47,29 @@ async fn live_pushes(other: (u16, &'static str), live_status: u16) -> Result<usi
         token: Some("test".to_owned()),
         ..ConnectionOptions::default()
     };
-    let client = Client::new(&connection).unwrap();
-    let destination = Destination::ask(&client, "").await?;
-    assert_eq!(destination.push(&client, b"samples", 1, false).await?, UnstoredSamples::default());
-    Ok(std::iter::from_fn(|| received.try_recv().ok()).filter(|body| body.starts_with(b"samples")).count())
+    Client::new(&connection).unwrap()
+}
+
+async fn error_of_asking(description: (u16, &'static str)) -> String {
+    let client = client_of(description, 200).await;
+    Destination::ask(&client).await.err().unwrap().to_string()
 }
 
 #[tokio::test]
-async fn older_servers_and_proxies_get_the_samples_as_live_pushes() {
-    let upgraded_node = (200, r#"{"tenant":"a","now_ns":0}"#);
-    for other in [(404, "not found"), (403, "forbidden"), (200, "<html>"), (503, "<html>"), upgraded_node] {
-        assert_eq!(live_pushes(other, 204).await.unwrap(), 1, "{other:?}");
+async fn a_blocked_endpoint_is_an_error_that_names_its_path() {
+    for description in [(404, "not found"), (403, "forbidden"), (200, "<html>")] {
+        let error = error_of_asking(description).await;
+        assert!(error.contains(PATH) && error.contains("proxy"), "{error}");
     }
-    let error = live_pushes((503, "the bucket is down"), 204).await.unwrap_err().to_string();
-    assert_eq!(error, "the bucket is down");
-    let error = live_pushes((404, "not found"), 401).await.unwrap_err().to_string();
+    let client = client_of((200, r#"{"tenant":"a","now_ns":0}"#), 405).await;
+    assert_eq!(Destination::ask(&client).await.unwrap().tenant, "a");
+    let error = push_samples(&client, b"samples", 1, false).await.unwrap_err().to_string();
+    assert!(error.contains(PATH) && error.contains("proxy"), "{error}");
+}
+
+#[tokio::test]
+async fn errors_of_the_server_keep_their_reason() {
+    assert_eq!(error_of_asking((503, "the bucket is down")).await, "the bucket is down");
+    let error = error_of_asking((401, "unknown token")).await;
     assert!(error.contains("--token"), "{error}");
 }
