@@ -24,9 +24,6 @@
   records: '"time": \d{19}'
   fields: time
   text: '\d{6}\Z'
-- name: Former names of metrics
-  config: 'stage\.metrics'
-  records: '"name": "promtail_custom_'
 - name: Metrics of stages
   config: 'stage\.metrics'
   records: _custom_

@@ -31,7 +31,6 @@ use crate::effect::{KeyEffect, not_needed, refused, used_as};
 use anyhow::Result;
 use modules::Modules;
 pub(super) use scrape::point_at_own_port;
-pub(super) use stages::FORMER_NAME;
 use std::collections::HashMap;
 use std::path::Path;
 pub use syntax::{Block, parse};

@@ -132,8 +132,8 @@ loki.write "a" { endpoint { url = "http://a/loki/api/v1/push" } }
     #[test]
     fn a_file_of_alloy_has_the_defaults_of_alloy() {
         let config = alloy("", "", "");
-        assert_eq!(prefixes(&config), ["loki_process_custom_", "promtail_custom_"]);
-        assert_eq!(prefixes(&alloy("", "", "prefix = \"\"")), ["loki_process_custom_", ""]);
+        assert_eq!(prefixes(&config), ["loki_process_custom_"]);
+        assert_eq!(prefixes(&alloy("", "", "prefix = \"\"")), ["loki_process_custom_"]);
         assert_eq!(config.prometheus.scrape_configs[0].metric_name_validation_scheme, "legacy");
         assert!(!config.host_metrics.fs_types_exclude.contains("nfs"));
         let timeouts = Vec::from_iter(config.clients.iter().map(|client| client.timeout.to_string()));

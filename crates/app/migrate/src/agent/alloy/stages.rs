@@ -3,15 +3,13 @@
 use super::NO_SETTING;
 use super::client::declared;
 use super::syntax::Block;
-use agent_config::{MetricActionConfig, MetricStageConfig, STAGES, TruncateRuleConfig};
+use agent_config::{MetricActionConfig, STAGES, TruncateRuleConfig};
 use config::keys::Keys;
 use serde_json::{Map, Value, json};
 use std::collections::HashMap;
 
 /// The prefix that Alloy gives a metric that does not set one.
 const METRIC_PREFIX: &str = "loki_process_custom_";
-/// Prefix for the description of a metric that repeats another metric.
-pub const FORMER_NAME: &str = "Former name of ";
 
 /// Takes the stages in `keys`, in the order given by `block`, because `keys` does not preserve it.
 pub fn of_block(block: &Block, keys: &Keys) -> Vec<Value> {
@@ -21,7 +19,7 @@ pub fn of_block(block: &Block, keys: &Keys) -> Vec<Value> {
         let same = by_name.entry(name).or_insert_with(|| keys.items(&inner.name).into_iter());
         let Some(keys) = same.next() else { continue };
         if name == "metrics" {
-            stages.extend(with_prefixes(metrics(&keys)));
+            stages.push(json!({"metrics": with_prefixes(metrics(&keys))}));
             continue;
         }
         stages.extend(of_stage(name, inner, &keys));
@@ -74,21 +72,14 @@ fn of_stage(name: &str, block: &Block, keys: &Keys) -> Option<Value> {
     })
 }
 
-/// Returns the stages for `metrics`. A metric without a prefix gets Alloy's default prefix. A second stage also counts it under the agent's
-/// default prefix, because users have alerts on both names.
-fn with_prefixes(mut metrics: Map<String, Value>) -> Vec<Value> {
-    let mut former = Map::new();
-    for (name, metric) in &mut metrics {
+/// Gives Alloy's default prefix to each metric that has none.
+fn with_prefixes(mut metrics: Map<String, Value>) -> Map<String, Value> {
+    for metric in metrics.values_mut() {
         if metric["prefix"].as_str().is_none_or(str::is_empty) {
-            let mut copy = metric.clone();
-            copy["description"] = format!("{FORMER_NAME}{METRIC_PREFIX}{name}.").into();
-            crate::tree::set_default(&mut copy, "prefix", MetricStageConfig::default().prefix.into());
-            former.insert(name.clone(), copy);
             crate::tree::set(metric, "prefix", METRIC_PREFIX.into());
         }
     }
-    let former = (!former.is_empty()).then_some(former);
-    std::iter::once(metrics).chain(former).map(|metrics| json!({"metrics": metrics})).collect()
+    metrics
 }
 
 /// Metrics by name, each with its settings.

@@ -157,10 +157,6 @@ fn sources_stages_and_servers_are_translated() {
         {"labels": {"level": ""}},
         {"match": {"selector": "{level=\"debug\"}", "stages": [{"drop": {"longer_than": "1KB"}}]}},
         {"metrics": {"lines_total": {"type": "Counter", "config": {"match_all": true, "action": "inc"}, "prefix": "loki_process_custom_"}}},
-        {"metrics": {"lines_total": {
-            "type": "Counter", "config": {"match_all": true, "action": "inc"}, "prefix": "promtail_custom_",
-            "description": "Former name of loki_process_custom_lines_total.",
-        }}},
         {"relabel": [{"source_labels": ["app"], "target_label": "service"}]},
     ]);
     assert_eq!(shop["pipeline_stages"], stages);

@@ -139,8 +139,6 @@ pairs:
     - [Alloy logs, "%.receiver", loki.secretfilter.own, loki.write.a]
   Metrics of stages:
     - [Alloy stage, "%", 'stage.metrics { metric.counter { name = "a"; action = "inc"; prefix = "a_" } }', ""]
-  Former names of metrics:
-    - [Alloy stage, 'stage.metrics { metric.counter { name = "a"; action = "inc"; % } }', "", 'prefix = "loki_process_custom_"']
   Empty prefixes of metrics:
     - [Promtail stage, "{metrics: {a: {type: Counter, prefix: '%', config: {action: inc}}}}", "", a_]
 

@@ -1,6 +1,5 @@
 //! Differences in pipeline stages. Some depend on how values flow between stages, so this module also tracks that flow.
 
-use super::super::alloy::FORMER_NAME;
 use super::{ALLOY, Difference, PROMTAIL, PROMTAIL_AND_ALLOY, Part};
 use agent_config::DropStageConfig;
 use model::go_regex::GoRegex;
@@ -98,15 +97,6 @@ pub const ROWS: &[Difference] = &[
         "Metrics of `stage.metrics` lack the labels `component_id` and `component_path`. They are served on the agent's port, which \
          is 9080 unless the command line names another.",
     ),
-    Difference::new(
-        "Former names of metrics",
-        ALLOY,
-        "stage.metrics",
-        "A metric without a `prefix` has Alloy's name, which begins with `loki_process_custom_`. It is also served under the name \
-         that earlier releases of the agent gave it, usually with `promtail_custom_`. Set `prefix = \"loki_process_custom_\"` to get \
-         only Alloy's name.",
-    )
-    .when(|stage, _| stage.mentions(FORMER_NAME)),
     Difference::new(
         "Empty prefixes of metrics",
         PROMTAIL,
