@@ -220,22 +220,9 @@ struct PromtailPositions {
     positions: Option<BTreeMap<String, String>>,
 }
 
-/// A position in the JSON file that the demo of earlier versions wrote.
-#[derive(Deserialize)]
-struct DemoPosition {
-    offset: u64,
-}
-
-/// Reads the entries of a positions file, either in Promtail's format or in the JSON format that the agent
-/// used before it had an outbox. A missing file has no entries.
+/// Reads the entries of Promtail's positions file. A missing file has no entries.
 fn read(file: &Path) -> Result<BTreeMap<String, String>> {
-    let text = read_text(file)?;
-    match serde_json::from_str::<BTreeMap<String, DemoPosition>>(&text) {
-        Ok(positions) => {
-            Ok(positions.into_iter().map(|(path, position)| (path, position.offset.to_string())).collect())
-        }
-        Err(_) => parse(&text),
-    }
+    parse(&read_text(file)?)
 }
 
 fn parse(text: &str) -> Result<BTreeMap<String, String>> {
@@ -251,7 +238,7 @@ fn parse(text: &str) -> Result<BTreeMap<String, String>> {
 /// # Errors
 /// [`base::ErrorKind::Unavailable`] when the file cannot be written.
 pub fn write<'p>(file: &Path, positions: impl Iterator<Item = &'p str>) -> Result<()> {
-    let known = read_text(file).and_then(|text| parse(&text));
+    let known = read(file);
     let mut all = known.as_ref().cloned().unwrap_or_default();
     let mut positions: Vec<FilePosition> =
         positions.filter_map(|text| serde_json::from_str(text).ok()).collect();

@@ -8,10 +8,10 @@ use model::{Batch, Signal, Tenant, varint};
 use std::sync::Arc;
 
 const MAGIC: &[u8; 3] = b"TFO";
-/// Version of records whose content goes to all servers.
-const VERSION: u8 = 1;
-/// Version of records with content for some servers, or with logs in OTLP.
-const VERSION_WITH_SERVERS: u8 = 2;
+/// Version of the records that are written.
+const VERSION: u8 = 2;
+/// Version of stored records that have neither content for some servers nor logs in OTLP. Their layout is the same.
+const FIRST_VERSION: u8 = 1;
 /// Maximum decompressed size of a record. A record exceeds [`super::RECORD_BYTES_MAX`] by at most one request
 /// or line.
 const CONTENT_BYTES_MAX: u64 = 256 << 20;
@@ -138,9 +138,7 @@ impl Record {
     /// [`base::ErrorKind::Bug`] when the content cannot be compressed.
     pub fn encode(&self) -> Result<Bytes> {
         let mut out = MAGIC.to_vec();
-        // The older version is written whenever possible, so that older agents can read the record.
-        let is_plain = self.parts.iter().all(|part| part.servers.is_none() && !part.has_logs_in_otlp());
-        out.push(if is_plain { VERSION } else { VERSION_WITH_SERVERS });
+        out.push(VERSION);
         varint::put(&mut out, self.positions.len() as u64);
         for (key, position) in &self.positions {
             varint::put_bytes(&mut out, key.as_bytes());
@@ -215,10 +213,6 @@ impl Part {
         self.servers.as_ref().is_none_or(|servers| servers.iter().any(|server| server == name))
     }
 
-    fn has_logs_in_otlp(&self) -> bool {
-        matches!(&self.content, Content::Request(request) if request.protocol == Protocol::OtlpLogs)
-    }
-
     /// Appends the kind of the content, its importance, and the names of its servers.
     fn put_kind(&self, for_all: u8, for_servers: u8, out: &mut Vec<u8>) {
         out.extend([if self.servers.is_some() { for_servers } else { for_all }, self.importance as u8]);
@@ -234,7 +228,7 @@ type Positions = Vec<(String, String)>;
 fn positions(bytes: &[u8]) -> Result<(Positions, &[u8])> {
     let mut rest = bytes.strip_prefix(MAGIC).ok_or_else(|| corrupt("wrong magic"))?;
     match rest.split_first() {
-        Some((&(VERSION | VERSION_WITH_SERVERS), tail)) => rest = tail,
+        Some((&(FIRST_VERSION | VERSION), tail)) => rest = tail,
         Some((version, _)) => {
             return Err(corrupt(&format!("version {version} is not known; this program reads 1 and 2")));
         }

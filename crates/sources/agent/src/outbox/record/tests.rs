@@ -40,9 +40,7 @@ fn check(decoded: &Record) {
 #[test]
 fn records_are_decoded_as_they_were_encoded() {
     let bytes = record().encode().unwrap();
-    if std::env::var_os("TREFOIL_WRITE_GOLDEN").is_some() {
-        std::fs::write("src/outbox/record/golden/v1.record", &bytes).unwrap();
-    }
+    assert_eq!(bytes[3], 2);
     check(&Record::decode(&bytes).unwrap());
     check(&Record::decode(GOLDEN).unwrap());
     assert_eq!(Record::decode_positions(&bytes).unwrap(), record().positions);
