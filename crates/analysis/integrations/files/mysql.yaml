@@ -146,7 +146,7 @@ alerts:
     severity: warning
     summary: On average, {{ $value | printf "%.0f" }} statements wait for row locks in MySQL at {{ $labels.instance }}.
     description: &locks A transaction holds its locks for too long, or many update the same rows. The view sys.innodb_lock_waits names the blocking transaction.
-    covered_by: ['mysql_global_status_innodb_row_lock_current_waits > 0', 'mysql_global_status_innodb_row_lock_waits > 0']
+    covered_by: [mysql_global_status_innodb_row_lock_current_waits, mysql_global_status_innodb_row_lock_waits]
   - name: MySQLReplicationStopped
     title: A MySQL replica has stopped replicating
     # MySQL 8.4 says replica and source where older versions and MariaDB say slave and master.

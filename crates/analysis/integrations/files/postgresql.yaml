@@ -142,7 +142,7 @@ alerts:
     severity: warning
     summary: PostgreSQL at {{ $labels.instance }} uses {{ $value | humanizePercentage }} of its connections.
     description: &connections New clients are rejected at max_connections minus superuser_reserved_connections. Group pg_stat_activity by usename, client_addr and state to see who holds them.
-    covered_by: ['pg_stat_activity_count > 0']
+    covered_by: [pg_stat_activity_count]
   - name: PostgreSQLIdleTransaction
     title: A PostgreSQL transaction was left open
     expr: |-
@@ -163,7 +163,7 @@ alerts:
     severity: warning
     summary: The replica at {{ $labels.client_addr }} is {{ $value | humanize1024 }}B of WAL behind PostgreSQL at {{ $labels.instance }}.
     description: &behind Queries on the replica return old data. Check its disk, its network, and whether a long query or pg_wal_replay_pause holds up replay.
-    covered_by: ['pg_replication_lag_seconds > 0']
+    covered_by: [pg_replication_lag_seconds]
   - name: PostgreSQLReplicaDisconnected
     title: A PostgreSQL replica is disconnected
     # Replicas are counted, because a replica can return with another address.

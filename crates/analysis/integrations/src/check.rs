@@ -190,9 +190,7 @@ impl Problems {
             );
         }
         for (at, selector) in alert.covered_by.iter().enumerate() {
-            // Files for earlier releases may have these suffixes, which have no effect.
-            let plain = selector.strip_suffix(" > 0").or(selector.strip_suffix(" < 1")).unwrap_or(selector);
-            self.selector(&format!("{place}: covered_by[{at}]"), plain);
+            self.selector(&format!("{place}: covered_by[{at}]"), selector);
         }
     }
 }

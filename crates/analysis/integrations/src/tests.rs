@@ -38,6 +38,11 @@ fn problems_name_their_place_and_their_fix() {
             "sum(queue_up)",
             "recognised_by[0]: \"sum(queue_up)\" is no series selector",
         ),
+        (
+            "severity: warning",
+            "severity: warning\n    covered_by: ['queue_up > 0']",
+            "covered_by[0]: \"queue_up > 0\" is no series selector",
+        ),
         ("label: instance", "label: job", "dashboard.variables[1]: the name \"job\" is taken"),
         ("width: 20", "width: 25", "dashboard.panels[0] (Up): the width is 25; choose one from 1 to 24"),
         ("$job", "${pod}", "panels[1] (Size): queries[0]: the variable $pod does not exist here; add it"),
@@ -153,7 +158,7 @@ fn a_rule_is_similar_to_an_alert_about_the_same_metric() {
         ("owner == 0", "pod:waiting", false),
         ("restarts > 3", "restarts_elsewhere > 1", true),
     ] {
-        let covered_by = ["restarts_elsewhere", "avail < 1"];
+        let covered_by = ["restarts_elsewhere", "avail"];
         let alert = json!({"name": "A", "title": "", "expr": offered, "severity": "", "summary": "", "covered_by": covered_by});
         let alert: Alert = serde_json::from_value(alert).unwrap();
         let watched = WatchedMetrics::by_expression(&promql_syntax::parse(own).unwrap(), &recordings);
