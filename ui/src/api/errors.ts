@@ -11,10 +11,9 @@ export interface ErrorGroup {
   /** The groups that were merged into this one, the target first. */
   mergedIds?: string[]
   service: string
-  /** Nodes of earlier releases send neither this nor `displayName`. */
-  place?: Partial<Record<'namespace' | 'service_namespace' | 'cluster' | 'environment', string>>
+  place: Partial<Record<'namespace' | 'service_namespace' | 'cluster' | 'environment', string>>
   /** The service with the parts of its place that set it apart from its namesakes, as in `api (staging)`. */
-  displayName?: string
+  displayName: string
   type: string
   message: string
   language?: string | null

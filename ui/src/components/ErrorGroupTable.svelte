@@ -61,7 +61,7 @@
             </a>
             {#if variants.has(group)}<span class="badge" title={VARIANT_HINT}>{variants.get(group)}</span>{/if}
           </td>
-          {#if !scope.service}<td><a href={serviceUrl(group.service)}>{group.displayName ?? group.service}</a></td>{/if}
+          {#if !scope.service}<td><a href={serviceUrl(group.service)}>{group.displayName}</a></td>{/if}
           <td class="number">{fullCount(group.count)}</td>
           <td class="number optional">{agoText(group.lastSeenMs, route.nowMs)}</td>
         </tr>

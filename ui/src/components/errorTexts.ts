@@ -14,7 +14,7 @@ export const splitNotes = (notes: string[] = []) => ({
 export function variantsOf(groups: ErrorGroup[]): Map<ErrorGroup, string> {
   const alike = new Map<string, ErrorGroup[]>()
   for (const group of groups) {
-    const key = JSON.stringify([group.displayName ?? group.service, group.type, group.message, group.topFrame])
+    const key = JSON.stringify([group.displayName, group.type, group.message, group.topFrame])
     alike.set(key, [...(alike.get(key) ?? []), group])
   }
   return new Map(

@@ -15,7 +15,7 @@
   import { agoText, dateTimeText } from '../../state/time'
   import { fullCount, shortCount } from '../../state/units'
   import ErrorAlert from './ErrorAlert.svelte'
-  import { isShown, ORDERS, releaseText, serviceParams, serviceText, STATES, titleOf } from './groups'
+  import { isShown, ORDERS, releaseText, serviceParams, STATES, titleOf } from './groups'
   import Marks from './Marks.svelte'
   import MergeBar from './MergeBar.svelte'
   import StateButtons from './StateButtons.svelte'
@@ -144,7 +144,7 @@
                     type="checkbox"
                     aria-label="Select {titleOf(group)}"
                     checked={selectedIds.includes(group.id)}
-                    disabled={selected.some((one) => serviceText(one) !== serviceText(group))}
+                    disabled={selected.some((one) => one.displayName !== group.displayName)}
                     onchange={(event) => select(group, event.currentTarget.checked)}
                   />
                 </label>
@@ -159,7 +159,7 @@
               {#if group.type}<p class="cut narrow">{group.message}</p>{/if}
               <div class="row caption">
                 <a class="service badge" href={href('service', serviceParams(group))}>
-                  <span class="cut">{serviceText(group)}</span>
+                  <span class="cut">{group.displayName}</span>
                 </a>
                 <span class="cut mono" title={group.topFrame}>{group.topFrame}</span>
                 {#if variants.has(group)}<span class="badge" title={VARIANT_HINT}>{variants.get(group)}</span>{/if}

@@ -18,7 +18,7 @@
   import { agoText, dateTimeText } from '../../state/time'
   import { fullCount, shortCount } from '../../state/units'
   import Frames from './Frames.svelte'
-  import { headlineOf, serviceParams, serviceText } from './groups'
+  import { headlineOf, serviceParams } from './groups'
   import Marks from './Marks.svelte'
   import StateButtons from './StateButtons.svelte'
 
@@ -89,7 +89,7 @@
       />
       <dl>
         <dt class="caption">Service</dt>
-        <dd><a class="row-title" href={href('service', serviceParams(error))}>{serviceText(error)}</a></dd>
+        <dd><a class="row-title" href={href('service', serviceParams(error))}>{error.displayName}</a></dd>
         {#if error.versions.length > 0}
           <dt class="caption">Releases</dt>
           <dd>{error.versions.map((one) => `${one.value} (${fullCount(one.count)})`).join(', ')}</dd>
@@ -99,7 +99,7 @@
     <div class="plot">
       <Chart
         label="Count over time"
-        service={serviceText(error)}
+        service={error.displayName}
         times={values.map((_, at) => (startMs + at * stepMs) / 1000)}
         series={[{ name: 'Count', colour: '--bar-error', values, kind: 'bars' }]}
         format={shortCount}

@@ -3,7 +3,6 @@
   import { asApiError } from '../../api/client'
   import { mergeErrors, withWarning, type ErrorGroup } from '../../api/errors'
   import { notice } from '../../state/notice.svelte'
-  import { serviceText } from './groups'
 
   let { groups, clear, changed }: { groups: ErrorGroup[]; clear: () => void; changed: () => void } = $props()
 
@@ -29,8 +28,8 @@
   <div class="bar row wrap card" role="group" aria-label="Selected errors">
     <span role="status">
       {others.length > 0
-        ? `${groups.length} errors of ${serviceText(target)} are selected. Merged errors share their count, state and alerts.`
-        : `Select more errors of ${serviceText(target)} to merge them.`}
+        ? `${groups.length} errors of ${target.displayName} are selected. Merged errors share their count, state and alerts.`
+        : `Select more errors of ${target.displayName} to merge them.`}
       {#if groups.some(({ state }) => state !== target.state)}
         <span class="level-warn">Their states differ. The one that was set last will apply to all.</span>
       {/if}

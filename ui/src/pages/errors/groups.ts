@@ -46,12 +46,9 @@ export function headlineOf(group: ErrorGroup): string {
   return characters.length > HEADLINE_CHARS_MAX ? `${characters.slice(0, HEADLINE_CHARS_MAX).join('')}…` : line
 }
 
-export const serviceText = ({ service, displayName }: Pick<ErrorGroup, 'service' | 'displayName'>): string =>
-  displayName ?? service
-
 /** Parameters of the page of the group's service. It is narrowed only if the service has namesakes. */
 export function serviceParams(group: Pick<ErrorGroup, 'service' | 'displayName' | 'place'>) {
-  const place = serviceText(group) === group.service ? undefined : group.place
+  const place = group.displayName === group.service ? undefined : group.place
   return {
     name: group.service,
     environment: place?.environment,
