@@ -129,7 +129,11 @@ export class Company {
       targets: [{ refId: 'A', expr: `vector(${700 + at})` }],
     }))
     const body = JSON.stringify({ title: 'Overview', uid: 'overview', panels })
-    const saved = await fetch(`${this.url}/trefoil/api/v1/documents/dashboard/overview`, { method: 'PUT', headers, body })
+    const saved = await fetch(`${this.url}/trefoil/api/v1/documents/dashboard/overview`, {
+      method: 'PUT',
+      headers,
+      body,
+    })
     expect(saved.ok, await saved.text()).toBe(true)
   }
 }

@@ -251,7 +251,10 @@ async fn check_tenant(context: &Context, tenant: &Tenant, token: &str) -> Result
 /// uses the first value of a repeated parameter.
 fn page_url(server_url: &str, report: &Report) -> String {
     let ReportConfig { dashboard, parameters, .. } = &report.config;
-    format!("{server_url}/ui/dashboards?tenant={}&mode=print&dashboard={dashboard}&{parameters}", report.tenant)
+    format!(
+        "{server_url}/ui/dashboards?tenant={}&mode=print&dashboard={dashboard}&{parameters}",
+        report.tenant
+    )
 }
 
 /// Draws and sends a report. Returns the answer of the mail server.

@@ -144,8 +144,7 @@ async fn send_all(
         let batch = batches.recv().await?;
         Some((batch, batches))
     });
-    let answers =
-        waiting.map(|batch| push(client, batch, options.restore_deleted)).buffered(PUSHES_MAX);
+    let answers = waiting.map(|batch| push(client, batch, options.restore_deleted)).buffered(PUSHES_MAX);
     let stop = stop_signal();
     tokio::pin!(answers, stop);
     loop {
@@ -179,11 +178,7 @@ async fn send_all(
     }
 }
 
-async fn push(
-    client: &Client,
-    batch: Batch,
-    restores_deleted: bool,
-) -> Result<(Batch, UnstoredSamples)> {
+async fn push(client: &Client, batch: Batch, restores_deleted: bool) -> Result<(Batch, UnstoredSamples)> {
     let unstored = push_samples(client, &batch.body, batch.samples, restores_deleted).await?;
     Ok((batch, unstored))
 }

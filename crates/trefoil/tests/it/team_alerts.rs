@@ -276,7 +276,8 @@ async fn a_team_sees_the_same_with_and_without_the_other_and_after_a_restart() {
 async fn check_changes_of_others(shop: &Caller, bank: &Caller, silence_path: &str) {
     let acknowledgement = json!({"alerts": [bank.alert("Errors").await["fingerprint"]], "by": "shop"});
     let shifts = bank.get("/trefoil/api/v1/on-call").await["schedules"][0]["shifts"].take();
-    let override_path = format!("/trefoil/api/v1/on-call/shop/overrides/{}", shifts[0]["cover"].as_str().unwrap());
+    let override_path =
+        format!("/trefoil/api/v1/on-call/shop/overrides/{}", shifts[0]["cover"].as_str().unwrap());
     shop.save(409, group_of("bank")).await;
     for (status, method, path, body) in [
         (404, Method::DELETE, "/prometheus/config/v1/rules/teams/bank", Value::Null),

@@ -456,7 +456,10 @@ pub const OTHER_KEYS: &Table<'_> = &[
     ("server.cluster_validation|http_listen_network|http_server_read_header_timeout", FIXED),
     // A prefix, because a rejected key that is named in full in this section would count as protective.
     ("trefoil.boards_", refused("the key was renamed; write `trefoil.dashboards_directory`")),
-    ("reports.boards", refused("the key was renamed; write `reports.dashboards`, with `dashboard` in its items")),
+    (
+        "reports.boards",
+        refused("the key was renamed; write `reports.dashboards`, with `dashboard` in its items"),
+    ),
 ];
 
 /// Adds the retention of the table manager, which older files have, unless there is a newer setting.

@@ -66,9 +66,13 @@ async fn documents_are_written_changed_listed_and_deleted() {
     assert_eq!(call("DELETE", "dashboard/shop", "", "").await.0, 204);
     assert_eq!(call("GET", "dashboard/shop", "", "").await.0, 404);
     assert_eq!(call("PUT", "dashboard/shop", "", r#"{"title":"Again"}"#).await.1, "\"4\"");
-    for (path, body, status) in
-        [("dashboard/Shop", "{}", 400), ("dashboard/x", "[]", 400), ("dashboard/x", "{", 400), ("song/x", "{}", 404), ("board/x", "{}", 404)]
-    {
+    for (path, body, status) in [
+        ("dashboard/Shop", "{}", 400),
+        ("dashboard/x", "[]", 400),
+        ("dashboard/x", "{", 400),
+        ("song/x", "{}", 404),
+        ("board/x", "{}", 404),
+    ] {
         assert_eq!(call("PUT", path, "", body).await.0, status, "{path} {body}");
     }
 }
