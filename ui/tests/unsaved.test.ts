@@ -6,7 +6,7 @@ import { expectNoErrors, openPage, startServer } from './harness.ts'
 
 test('edits of a dashboard outlive a visit to another page', async () => {
   const server = await startServer()
-  const put = await fetch(`${server.url}/trefoil/api/v1/documents/board/shop`, {
+  const put = await fetch(`${server.url}/trefoil/api/v1/documents/dashboard/shop`, {
     method: 'PUT',
     body: JSON.stringify({ title: 'Shop', panels: [] }),
   })
@@ -21,7 +21,7 @@ test('edits of a dashboard outlive a visit to another page', async () => {
   await expect.poll(() => page.getByLabel('Title').inputValue()).toBe('Shop and more')
   await page.getByRole('button', { name: 'Save', exact: true }).click()
   await page.getByRole('heading', { name: 'Shop and more' }).waitFor()
-  const stored = await fetch(`${server.url}/trefoil/api/v1/documents/board/shop`)
+  const stored = await fetch(`${server.url}/trefoil/api/v1/documents/dashboard/shop`)
   expect(await stored.json()).toMatchObject({ title: 'Shop and more' })
   expectNoErrors(page)
 })
@@ -29,7 +29,7 @@ test('edits of a dashboard outlive a visit to another page', async () => {
 test('a dashboard from a file of the server is changed as a copy', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'boards-'))
   writeFileSync(join(directory, 'node.json'), JSON.stringify({ title: 'Node', panels: [] }))
-  const server = await startServer([`trefoil.boards_directory=${directory}`])
+  const server = await startServer([`trefoil.dashboards_directory=${directory}`])
   const page = await openPage(`${server.url}/ui/dashboards`)
   await page.getByRole('link', { name: 'Node' }).click()
   await page.getByRole('button', { name: 'Save a copy' }).click()
