@@ -65,11 +65,10 @@ impl MarkWatch {
             }
         }
         let Some(StorageMark { origin }) = mark else { return Ok(true) };
-        // If this disk belongs to the original server, the restore only replaced its lost bucket. A disk with
-        // an unknown past counts as the original if the mark is there at the first look. If the mark names no
-        // origin, every disk counts as the original except a new one at the first look.
+        // If this disk belongs to the original server, the restore only replaced its lost bucket. If the mark
+        // names no origin, every disk counts as the original except a new one at the first look.
         let is_original = match &origin {
-            Some(id) => self.disk.has_belonged_to(id) || self.disk.has_unknown_past && is_first,
+            Some(id) => self.disk.has_belonged_to(id),
             None => !(self.disk.is_new && is_first),
         };
         if self.setting != Some(true) && !is_original {

@@ -6,7 +6,7 @@
 //! ahead. Its alert resolves when later checks stop renewing it.
 
 use crate::alert_distributor::AlertDistributor;
-use crate::cluster::{AlertChoice, HttpCluster};
+use crate::cluster::HttpCluster;
 use crate::external_url::external_url;
 use alert_state::{BuiltIn, PostedAlert};
 use api::context::Core;
@@ -119,18 +119,19 @@ impl Sightings {
 struct HealthAlerts {
     alerts: OperatorAlerts,
     cluster: Arc<HttpCluster>,
-    choice: AlertChoice,
+    /// Whether problems raise alerts. They are counted and logged in any case.
+    is_on: bool,
     clock: Clock,
     registry: Registry,
     compaction_interval_ns: i64,
 }
 
 /// Starts the periodic check for problems.
-pub fn start(core: &Core, alerts: OperatorAlerts, cluster: Arc<HttpCluster>, choice: AlertChoice) {
+pub fn start(core: &Core, alerts: OperatorAlerts, cluster: Arc<HttpCluster>) {
     let watcher = Arc::new(HealthAlerts {
         alerts,
         cluster,
-        choice,
+        is_on: core.config.trefoil.health_alerts,
         clock: core.clock.clone(),
         registry: core.registry.clone(),
         compaction_interval_ns: core.config.compactor.compaction_interval.ns(),
@@ -146,8 +147,7 @@ impl HealthAlerts {
         let mut logged = BTreeSet::<Key>::new();
         loop {
             tokio::time::sleep(INTERVAL).await;
-            let is_on = (self.choice)() == Some(true);
-            let is_notifying = is_on && self.alerts.sink.has_receiver(&self.alerts.tenant());
+            let is_notifying = self.is_on && self.alerts.sink.has_receiver(&self.alerts.tenant());
             self.registry.gauge(&NOTIFYING, &[]).set(f64::from(is_notifying));
             let found = self.look().await;
             sightings.add_look(&found);
@@ -170,7 +170,7 @@ impl HealthAlerts {
                         "a problem has lasted for minutes; the manual explains what to do"
                     );
                 }
-                if is_on {
+                if self.is_on {
                     let now_ns = self.clock.now_ns();
                     let ends_ns = now_ns.saturating_add(self.valid_ns(key.0));
                     self.alerts.raise(alert, guide, since_ns.unwrap_or(now_ns)..ends_ns);

@@ -1,8 +1,9 @@
 //! Keeps the note in the data directory that lists the installations to which the directory has belonged.
 
 use cluster::installation::DiskNote;
+use config::Config;
 use parking_lot::Mutex;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 /// The note in the data directory, as this process has last written it.
@@ -11,25 +12,21 @@ pub struct NotedDisk {
     note: Mutex<DiskNote>,
     /// Whether no server has run in the directory before.
     pub is_new: bool,
-    /// Whether only earlier releases have run there, so that the note cannot tell to which installation it has belonged.
-    pub has_unknown_past: bool,
 }
 
 impl NotedDisk {
-    pub fn open(directory: PathBuf, is_new: bool) -> Arc<Self> {
-        let note = DiskNote::read(&directory).unwrap_or(DiskNote { ids: Vec::new(), is_new });
-        let has_unknown_past = note.ids.is_empty() && !note.is_new;
-        Arc::new(Self { directory, note: Mutex::new(note), is_new, has_unknown_past })
+    /// Reads the note in the data directory of `config`. Call it before the stores create their write-ahead logs.
+    pub fn open(config: &Config) -> Arc<Self> {
+        let directory = PathBuf::from(&config.common.path_prefix);
+        let ids = DiskNote::read(&directory).unwrap_or_default().ids;
+        let note = Mutex::new(DiskNote { ids, is_new: true });
+        let is_new = !has_write_ahead_log(&config.wal_directory());
+        Arc::new(Self { directory, note, is_new })
     }
 
     /// Whether a server on this disk has been part of the installation `id`, or has replaced it.
     pub fn has_belonged_to(&self, id: &str) -> bool {
         self.note.lock().has(id)
-    }
-
-    /// See [`DiskNote::is_new`].
-    pub fn is_installation_new(&self) -> bool {
-        self.note.lock().is_new
     }
 
     /// Applies `edit` to the note, and writes the note if the file differs from it.
@@ -43,4 +40,10 @@ impl NotedDisk {
             tracing::warn!(%error, "cannot note the installation in the data directory");
         }
     }
+}
+
+/// Looks for the lock files of the logs, because Prometheus and Loki keep other files in a folder of that name.
+fn has_write_ahead_log(wal_directory: &Path) -> bool {
+    let Ok(entries) = std::fs::read_dir(wal_directory) else { return false };
+    entries.flatten().any(|log| log.path().join("LOCK").exists())
 }

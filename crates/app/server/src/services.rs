@@ -1,7 +1,7 @@
 //! Components that work beside the stores: rules, alerts, deletes, scrapes, and metrics from spans.
 
 use crate::alert_distributor::AlertDistributor;
-use crate::cluster::{AlertChoice, ClusterNode, HttpCluster, OwnHealth, Rulers};
+use crate::cluster::{ClusterNode, HttpCluster, OwnHealth, Rulers};
 use crate::health_alerts::{self, OperatorAlerts};
 use crate::installation::Installation;
 use crate::kafka::Consumers;
@@ -212,28 +212,19 @@ pub async fn start(
 /// Starts the disk warnings, health alerts and process history, and returns the API's view of the cluster,
 /// whose status includes them.
 fn watch_health(
-    Foundation { config, current, tenancy, node, stores, time, .. }: &Foundation,
+    Foundation { current, tenancy, node, stores, time, .. }: &Foundation,
     core: &Core,
     older_blocks: Option<Arc<MissingRows>>,
     distributor: AlertDistributor,
 ) -> Arc<HttpCluster> {
-    let (alerts, setting) = (OperatorAlerts::new(core, tenancy, distributor), config.trefoil.health_alerts);
-    let is_new = node.newness();
-    // Without a setting, health alerts are on in a new installation. In an older one the result is `None`, so
-    // that the operator is offered the choice.
-    let choice: AlertChoice = Arc::new(move || match (setting, is_new()) {
-        (None, Some(false)) => None,
-        // The operator is not offered the choice until the installation's record is known.
-        (setting, is_new) => Some(setting.or(is_new).unwrap_or(false)),
-    });
+    let alerts = OperatorAlerts::new(core, tenancy, distributor);
     let reports = OwnHealth {
         disks: crate::disk_warnings::start(core, node, stores, alerts.clone()),
         history: ProcessHistory::start(core),
-        alert_choice: choice.clone(),
         config: current.subscribe(),
     };
     let cluster = Arc::new(HttpCluster::new(node, stores.clone(), older_blocks, time.clone(), reports));
-    health_alerts::start(core, alerts, cluster.clone(), choice);
+    health_alerts::start(core, alerts, cluster.clone());
     cluster
 }
 

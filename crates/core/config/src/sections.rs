@@ -438,9 +438,8 @@ settings! {
         /// Evaluate rules and notify receivers. Set it to `false` on all nodes of a second installation with the data of a running one.
         /// Empty: `true`, unless the storage is a backup or a restored copy.
         alerting_enabled: Option<bool> = None,
-        /// Raise a built-in alert for each problem that `trefoil cluster status` reports. Empty: `true` in a new installation, and `false`
-        /// in one that an earlier release has created. Full disks always raise alerts.
-        health_alerts: Option<bool> = None,
+        /// Raise a built-in alert for each problem that `trefoil cluster status` reports. Full disks always raise alerts.
+        health_alerts: bool = true,
         /// Directory with Grafana dashboards as `.json` files, which the UI shows to every tenant.
         /// Alias: `boards_directory`.
         dashboards_directory: String = String::new(),

@@ -150,24 +150,33 @@ async fn a_warning_reaches_only_the_operator_and_outlasts_any_downtime() {
 }
 
 #[tokio::test]
-async fn an_earlier_installation_is_offered_the_alerts_and_the_shipped_rules_page_until_it_accepts() {
-    const OFFER: &str = "set trefoil.health_alerts to true";
+async fn a_server_in_the_bucket_of_another_product_pages() {
+    let clock = TestClock::start();
+    let mut receiver = Receiver::start().await;
+    let mut server = server(&receiver);
+    let index_of_loki = server.data().join("bucket/index/index_20400");
+    std::fs::create_dir_all(&index_of_loki).unwrap();
+    std::fs::write(index_of_loki.join("1762560000-compactor.tsdb.gz"), "written by Loki").unwrap();
+    let rules = server.dir().join("rules.yaml");
+    server.change_config(|config| {
+        config["auth_enabled"] = json!(false);
+        config["rule_files"] = json!([rules]);
+    });
+    start_and_break(&mut server, &rules).await;
+    clock.advance_in_steps(10 * MINUTE, STEP).await;
+    receiver.expect_one("firing TrefoilNeedsAttention", "a rule file cannot be loaded");
+}
+
+#[tokio::test]
+async fn the_shipped_rules_page_only_while_the_alerts_are_off() {
     const SHIPPED_RULES: &str =
         concat!(env!("CARGO_MANIFEST_DIR"), "/../../deploy/chart/monitoring/rules.yaml");
     let (clock, mut receiver) = (TestClock::start(), Receiver::start().await);
     let mut server = server(&receiver);
-    server.change_config(|config| config["auth_enabled"] = json!(false));
-    server.start().await;
-    server.push_as("fake", "a line").await;
-    server.flush().await;
-    assert!(!status(&server, &[]).await.1.contains(OFFER));
-    server.terminate().await;
-
-    // An earlier release leaves blocks, but neither the record nor the note about it.
-    std::fs::remove_dir_all(server.data().join("bucket/cluster/installation")).unwrap();
-    std::fs::remove_file(server.data().join("installation")).unwrap();
     let (rules, own_address) = (server.dir().join("rules.yaml"), format!("127.0.0.1:{}", server.http_port));
     server.change_config(|config| {
+        config["auth_enabled"] = json!(false);
+        config["trefoil"]["health_alerts"] = json!(false);
         config["rule_files"] = json!([rules, SHIPPED_RULES]);
         config["scrape_configs"] =
             json!([{"job_name": "trefoil", "static_configs": [{"targets": [own_address]}]}]);
@@ -177,7 +186,6 @@ async fn an_earlier_installation_is_offered_the_alerts_and_the_shipped_rules_pag
     let mut pages = || Vec::from_iter(receiver.take().into_iter().filter(is_own));
     start_and_break(&mut server, &rules).await;
     clock.advance_in_steps(10 * MINUTE, STEP).await;
-    assert!(status(&server, &[]).await.1.contains(OFFER));
     let alerts = pages();
     assert!(matches!(&alerts[..], [one] if one.starts_with("firing TrefoilProblem")), "{alerts:#?}");
 
@@ -185,7 +193,6 @@ async fn an_earlier_installation_is_offered_the_alerts_and_the_shipped_rules_pag
     server.change_config(|config| config["trefoil"]["health_alerts"] = json!(true));
     start_and_break(&mut server, &rules).await;
     clock.advance_in_steps(12 * MINUTE, STEP).await;
-    assert!(!status(&server, &[]).await.1.contains(OFFER));
     let alerts = pages();
     let firing = Vec::from_iter(alerts.iter().filter(|alert| alert.starts_with("firing")));
     assert!(matches!(firing[..], [one] if one.starts_with("firing TrefoilNeedsAttention")), "{alerts:#?}");

@@ -56,20 +56,15 @@ pub struct HttpCluster {
     disks: PeerReports<DiskReport>,
     history: PeerReports<NodeHistory>,
     access: PeerReports<AccessReport>,
-    alert_choice: AlertChoice,
     maintenance: PeerReports<MaintenanceReport>,
     alerting: AlertingSwitch,
     warnings: base::Warnings,
 }
 
-/// Returns whether problems raise alerts, or `None` while the operator has not chosen yet.
-pub type AlertChoice = Arc<dyn Fn() -> Option<bool> + Send + Sync>;
-
 /// The components with which this process monitors itself.
 pub struct OwnHealth {
     pub disks: Arc<DiskReports>,
     pub history: Arc<ProcessHistory>,
-    pub alert_choice: AlertChoice,
     /// The configuration in force.
     pub config: watch::Receiver<Arc<config::Config>>,
 }
@@ -81,7 +76,7 @@ impl HttpCluster {
         stores: Stores,
         older_blocks: Option<Arc<MissingRows>>,
         time: ClusterTime,
-        OwnHealth { disks, history, alert_choice, config }: OwnHealth,
+        OwnHealth { disks, history, config }: OwnHealth,
     ) -> Self {
         let connect = |network: &Network| (Forwarder::new(network.security.clone()), network.gossip.clone());
         let (own_stores, own_name) = (stores.clone(), node.members.own().name.clone());
@@ -109,7 +104,6 @@ impl HttpCluster {
             disks: PeerReports::new(node, "disk_space", move || disks.get()),
             history: PeerReports::new(node, "history", move || vec![history.report(&name)]),
             access,
-            alert_choice,
             maintenance: PeerReports::new(node, "maintenance", move || {
                 own_stores.maintenance_reports(&own_name)
             }),
@@ -341,12 +335,7 @@ impl Cluster for HttpCluster {
             let unhealthy_count = problems.iter().filter(|problem| problem.is_unhealthy).count();
             let has_only_lost_blocks =
                 unhealthy_count > 0 && unhealthy_count == notices.losses.block_problem_count();
-            ClusterHealth {
-                problems,
-                has_only_lost_blocks,
-                notes,
-                offers_alerts: (self.alert_choice)().is_none(),
-            }
+            ClusterHealth { problems, has_only_lost_blocks, notes }
         })
     }
 
