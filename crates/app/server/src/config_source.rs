@@ -130,8 +130,7 @@ impl ConfigSource {
     pub fn verify(&self) -> Result<LoadedConfig> {
         let installation = Installation::find(self.clone())?;
         let mut loaded = installation.load()?;
-        installation.check_unread_file(&loaded.config)?;
-        installation.check_unread_retention(&loaded.config)?;
+        installation.check_retention_is_meant(&loaded.config)?;
         let tenancy = Tenancy::open(&loaded.config);
         tenancy.check_settings(&loaded.config)?;
         if tenancy.has_several() {

@@ -8,6 +8,7 @@
 
 mod backup_record;
 mod directory;
+mod doubts;
 mod files;
 mod last_run;
 mod replacement;
@@ -21,6 +22,7 @@ use crate::config_source::ConfigSource;
 use anyhow::{Result, bail};
 use config::{Config, Limits};
 use directory::{Candidates, Directory};
+use doubts::OtherReadings;
 use last_run::{DirectoryUse, LastRun};
 use migrate::{FileKind, LoadedConfig, MixedFile, Product};
 use model::Signal;
@@ -52,8 +54,7 @@ pub struct Installation {
     replaces_prometheus: bool,
     /// Other data directories that the command line could refer to, and that contain data.
     unread_directories: Vec<PathBuf>,
-    /// Whether version 0.1.0 has run here without reading the default file.
-    has_run_without_file: bool,
+    other_readings: OtherReadings,
     /// Fingerprint of the file before it was first read.
     file_at_start: Option<u64>,
     /// Changes the limits of each configuration that is loaded.
@@ -101,11 +102,15 @@ impl Installation {
         let directory = used.cloned().unwrap_or_else(|| Directory::at(of_file.clone()));
         let unread_directories = candidates.others(&directory);
 
-        let without_file = Directory::at(source.data_directory(Product::Trefoil, &Value::Null));
-        let has_run_without_file = is_default_file
-            && (!names_file || directory.path != of_file)
-            && directory.usage.last_run().is_none()
-            && matches!(without_file.usage, DirectoryUse::Unrecorded { .. });
+        let is_file_confirmed = names_file && directory.path == of_file;
+        let other_readings = OtherReadings {
+            as_prometheus: basis != Basis::CommandLine
+                && suggested == Product::Prometheus
+                && directory.is_at(&source.data_directory(Product::Prometheus, &keys)),
+            without_file: is_default_file
+                && !is_file_confirmed
+                && directory.is_at(&source.data_directory(Product::Trefoil, &Value::Null)),
+        };
         let default_retention = DefaultRetention::of(&source, product, &directory.usage);
         let replaces_prometheus = replacement::replaces_prometheus(&source, product, &directory);
         if directory.path != of_file {
@@ -119,7 +124,7 @@ impl Installation {
             default_retention,
             replaces_prometheus,
             unread_directories,
-            has_run_without_file,
+            other_readings,
             file_at_start,
             adjust_limits: None,
         })
@@ -221,7 +226,7 @@ impl Installation {
         };
         let mut notes: Vec<_> = self.unread_directories.iter().map(unread).collect();
         match &self.directory.usage {
-            DirectoryUse::Unrecorded { damage, .. } => notes.extend(damage.clone()),
+            DirectoryUse::Unrecorded { damage } => notes.extend(damage.clone()),
             DirectoryUse::Recorded { last_run: LastRun { config_file: Some(file), .. }, .. }
                 if self.source.config_file.is_none() =>
             {
@@ -234,45 +239,7 @@ impl Installation {
         notes
     }
 
-    /// Rejects a default file that version 0.1.0 did not read, if applying it would change the addresses,
-    /// tenants, storage or retention.
-    pub(crate) fn check_unread_file(&self, config: &Config) -> Result<()> {
-        let Some(file) = self.source.config_file.as_ref().filter(|_| self.has_run_without_file) else {
-            return Ok(());
-        };
-        let source = ConfigSource { config_file: None, ..self.source.clone() };
-        let earlier = source.load_as(Product::Trefoil, false)?.config;
-        let mut server_keys = earlier.server.changed_keys(&config.server).into_iter();
-        let changes = [
-            (
-                "addresses",
-                server_keys.any(|key| ["_port", "_address", "_prefix"].iter().any(|end| key.ends_with(end))),
-            ),
-            ("tenants", earlier.has_default_tenant() != config.has_default_tenant()),
-            (
-                "storage",
-                earlier.common.path_prefix != config.common.path_prefix
-                    || earlier.common.storage != config.common.storage
-                    || earlier.ingester.wal != config.ingester.wal,
-            ),
-            (
-                "retention",
-                Signal::ALL
-                    .iter()
-                    .any(|&signal| retention_text(&earlier, signal) != retention_text(config, signal)),
-            ),
-        ];
-        let Some((setting, _)) = changes.iter().find(|(_, is_changed)| *is_changed) else { return Ok(()) };
-        let (file, directory) = (file.display(), std::path::absolute(&earlier.common.path_prefix)?);
-        bail!(
-            "the server in {0} has run without {file}, which would change its {setting}. To apply the file, add `-config.file={file} \
-             --data {0}`. To run without it, set {DEFAULT_FILE_VARIABLE} to an empty value",
-            directory.display()
-        )
-    }
-
-    /// Marks a new directory, so that files left by a failed start are not mistaken for files from version
-    /// 0.1.0.
+    /// Marks a new directory, so that the files of a failed start are not mistaken for data without a record.
     pub(crate) fn claim_new_directory(&self, config: &Config) {
         if self.directory.usage == DirectoryUse::New
             && let Err(error) = last_run::mark_as_new(Path::new(&config.common.path_prefix))
@@ -365,24 +332,9 @@ fn choose_product(
         DirectoryUse::Recorded { last_run, .. } if last_run.had_file_of(source) || !has_own_name => {
             (last_run.product, Basis::LastRun)
         }
-        // Version 0.1.0 and a restore choose the directory by the file's keys. If another directory was used,
-        // they ran without this file.
+        // The keys choose another directory, so the data here was written without this file.
         _ if !has_own_name && *path != source.data_directory(suggested, keys) => {
             (Product::Trefoil, Basis::LastRun)
-        }
-        DirectoryUse::Unrecorded { started, .. } if *path == source.data_directory(suggested, keys) => {
-            if has_own_name
-                && suggested == Product::Prometheus
-                && !retention::has_run_as_prometheus(source, *started)
-            {
-                bail!(
-                    "the file has changed since the last start in {}, so it is unknown whether that server has read it as \
-                     Prometheus'. Add -config.from=trefoil for port 3100 without a retention, or -config.from=prometheus for port 9090 \
-                     and a retention of 15 days",
-                    path.display()
-                );
-            }
-            (suggested, Basis::Keys)
         }
         _ => of_file,
     })

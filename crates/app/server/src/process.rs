@@ -63,8 +63,7 @@ pub fn start(options: ServerOptions) -> BoxFuture<'static, Result<RunningServer>
 async fn start_all(options: ServerOptions) -> Result<RunningServer> {
     let ServerOptions { mut config, shared_limits, mut installation, build, log_level, clock } = options;
     let start_ns = clock.now_ns();
-    installation.check_unread_file(&config)?;
-    installation.check_unread_retention(&config)?;
+    installation.check_retention_is_meant(&config)?;
     let data = create_data_directory(&config)?;
     installation.claim_new_directory(&config);
     let tenancy = Tenancy::open(&config);

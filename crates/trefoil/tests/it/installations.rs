@@ -58,7 +58,6 @@ async fn run_once(server: &mut Server) -> usize {
     lines
 }
 
-/// Leaves the directory as 0.1.0 does.
 fn forget_last_run(server: &Server, directory: &str) {
     fs::remove_file(server.dir().join(directory).join("last-run")).unwrap();
 }
@@ -86,20 +85,23 @@ async fn no_history_of_a_file_moves_a_server_or_changes_its_retention() {
 }
 
 #[tokio::test]
-async fn a_directory_without_a_record_keeps_its_retention_unless_it_has_older_metrics() {
+async fn a_new_directory_gets_the_retention_of_prometheus_unless_its_bucket_has_older_metrics() {
     for (age_days, retention) in [(1, "15d"), (40, "forever")] {
         let mut server = server();
-        server.write_config(SCRAPING);
-        server.flags.push("--data=data".to_owned());
+        let bucket = server.dir().join("bucket");
+        fs::create_dir(&bucket).unwrap();
+        server.flags.push(format!("--set=common.storage.filesystem.chunks_directory={}", bucket.display()));
         server.start().await;
         let push = http_client().post(format!("{}/influx/api/v2/write?bucket=shop", server.url()));
         let point = format!("orders value=1 {}", now_ns() - age_days * DAY_NS);
         assert_eq!(push.body(point).send().await.unwrap().status(), 204);
         server.flush().await;
         server.terminate().await;
-        forget_last_run(&server, "data");
+        fs::remove_dir_all(server.data()).unwrap();
 
-        server.config_name = Some("trefoil.yaml");
+        server.flags.push("--data=data".to_owned());
+        server.config_name = Some("prometheus.yml");
+        server.write_config(SCRAPING);
         run_once(&mut server).await;
         let log = server.log_tail();
         let line = log.lines().rfind(|line| line.contains("configuration loaded")).unwrap().replace('"', "");
@@ -113,7 +115,7 @@ async fn a_directory_without_a_record_keeps_its_retention_unless_it_has_older_me
 }
 
 #[tokio::test]
-async fn a_first_file_at_an_upgrade_is_not_guessed_and_a_start_without_it_forgets_nothing() {
+async fn data_without_a_record_needs_its_product_and_a_start_without_the_file_forgets_nothing() {
     let mut server = server();
     server.flags.push("--data=data".to_owned());
     run_once(&mut server).await;
@@ -128,21 +130,6 @@ async fn a_first_file_at_an_upgrade_is_not_guessed_and_a_start_without_it_forget
     run_once(&mut server).await;
     server.config_name = Some("trefoil.yaml");
     assert_eq!(defaults(&server).port, 9090);
-}
-
-#[tokio::test]
-async fn a_retention_that_an_earlier_release_has_ignored_needs_a_confirmation() {
-    let mut server = server();
-    server.config_name = Some("trefoil.yaml");
-    server.write_config("retention: 30d");
-    run_once(&mut server).await;
-    run_once(&mut server).await;
-    forget_last_run(&server, "data");
-    assert!(server.refusal().await.contains("ignored the key `retention`"));
-    server.flags.push("--set=retention=30d".to_owned());
-    run_once(&mut server).await;
-    server.flags.pop();
-    assert_eq!(run_once(&mut server).await, 3);
 }
 
 #[tokio::test]
@@ -226,7 +213,7 @@ async fn arguments_of_a_container_keep_its_data_and_its_file() {
                 &mut server,
                 "compactor: {retention_enabled: true}\nlimits_config: {retention_period: 1d}",
             );
-            assert!(server.refusal().await.contains("would change its retention"));
+            assert!(server.refusal().await.contains("whose retention would delete data"));
         }
         as_in_the_image(&mut server, "");
         for (lines, name) in [(1, None), (2, Some("trefoil.yaml")), (3, None)] {

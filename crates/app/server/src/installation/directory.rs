@@ -4,7 +4,7 @@ use super::last_run::DirectoryUse;
 use crate::config_source::ConfigSource;
 use migrate::Product;
 use serde_json::Value;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf, absolute};
 
 #[derive(Clone, Debug)]
 pub struct Directory {
@@ -17,12 +17,17 @@ impl Directory {
         Self { usage: DirectoryUse::of(&path), path }
     }
 
+    /// Whether `path` names this directory. Either path may be relative.
+    pub fn is_at(&self, path: &Path) -> bool {
+        absolute(&self.path).ok() == absolute(path).ok()
+    }
+
     fn has_data(&self) -> bool {
         self.usage != DirectoryUse::New
     }
 }
 
-/// The directories that a command line could refer to. The first is the one that version 0.1.0 uses.
+/// The directories that a command line could refer to. Among those with data, the first is preferred.
 pub struct Candidates {
     directories: Vec<Directory>,
     /// Whether the operator has chosen the first directory. If so, `choose` never picks another, and the
@@ -56,8 +61,7 @@ impl Candidates {
     }
 
     /// Adds the candidate directories of the container image. The image's file names the working directory,
-    /// `/data`. Without that setting, the default is `/data/data`, which version 0.1.0 also uses if the
-    /// command line does not name the file.
+    /// `/data`. Without that setting, the default is `/data/data`.
     pub fn add_those_of_image(&mut self, names_file: bool) {
         let Ok(outer) = std::env::current_dir() else { return };
         let (inner, of_file) = (Directory::at(Product::Trefoil.default_directory()), &self.directories[0]);

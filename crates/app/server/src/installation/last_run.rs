@@ -16,9 +16,9 @@ const MAGIC: &str = "trefoil-last-run";
 /// Entries that show that a server has used a directory. `wal` alone does not, because Prometheus and Loki have one, too.
 const SERVER_ENTRIES: [&str; 5] = [FILE, "confirmed-time", "format-version", "wal/metrics", "bucket"];
 
-/// Files that version 0.1.0 writes at each start. The first one may be missing, because the WAL directory can
-/// be configured to be elsewhere.
-const START_FILES: [&str; 2] = ["wal/metrics/LOCK", "format-version"];
+/// Files that a server writes at its start, and a restore does not. The first one may be missing, because the
+/// WAL directory can be configured to be elsewhere.
+const START_FILES: [&str; 3] = ["wal/metrics/LOCK", "format-version", FILE];
 
 /// How the last server in a directory was configured.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -32,7 +32,7 @@ pub struct LastRun {
     /// Whether the first server in the directory replaced a Prometheus server.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub replaces_prometheus: bool,
-    /// Whether the last server understood the key `retention`. Earlier releases ignored it.
+    /// Whether the last server would have applied the key `retention`, had its file had one.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub reads_retention: bool,
 }
@@ -83,11 +83,8 @@ pub enum DirectoryUse {
     New,
     /// The directory has data from a backup, and no server has run in it.
     Restored,
-    /// The directory has no usable record. Either version 0.1.0 has run in it, or `damage` says why the
-    /// record cannot be read.
+    /// A server has run in the directory, but its record is missing, or `damage` says why it cannot be read.
     Unrecorded {
-        started: SystemTime,
-        last_used: SystemTime,
         damage: Option<String>,
     },
     Recorded {
@@ -98,8 +95,9 @@ pub enum DirectoryUse {
 
 impl DirectoryUse {
     pub fn of(directory: &Path) -> Self {
-        let times = SERVER_ENTRIES.iter().filter_map(|name| modified(&directory.join(name)));
-        let Some(last_used) = times.max() else { return Self::New };
+        if !has_any(directory, &SERVER_ENTRIES) {
+            return Self::New;
+        }
         let path = directory.join(FILE);
         let name = path.display().to_string();
         let damage = match std::fs::read(&path).map(|bytes| checked_json::decode(MAGIC, &name, &bytes)) {
@@ -109,8 +107,7 @@ impl DirectoryUse {
             Err(error) if error.kind() == ErrorKind::NotFound => None,
             Err(error) => Some(format!("cannot read {name}: {error}")),
         };
-        let started = START_FILES.iter().chain([&FILE]).find_map(|name| modified(&directory.join(name)));
-        started.map_or(Self::Restored, |started| Self::Unrecorded { started, last_used, damage })
+        if has_any(directory, &START_FILES) { Self::Unrecorded { damage } } else { Self::Restored }
     }
 
     pub fn last_run(&self) -> Option<&LastRun> {
@@ -121,8 +118,12 @@ impl DirectoryUse {
     }
 }
 
+fn has_any(directory: &Path, names: &[&str]) -> bool {
+    names.iter().any(|name| directory.join(name).exists())
+}
+
 /// Returns the modification time of `path`, or `None` if it does not exist or cannot be accessed.
-pub fn modified(path: &Path) -> Option<SystemTime> {
+fn modified(path: &Path) -> Option<SystemTime> {
     path.metadata().and_then(|metadata| metadata.modified()).ok()
 }
 
@@ -147,7 +148,7 @@ mod tests {
         assert_eq!(DirectoryUse::of(directory).last_run(), Some(&last_run));
         for length in 0..GOLDEN.len() {
             std::fs::write(&path, &GOLDEN[..length]).unwrap();
-            assert!(matches!(DirectoryUse::of(directory), DirectoryUse::Unrecorded { damage: Some(_), .. }));
+            assert!(matches!(DirectoryUse::of(directory), DirectoryUse::Unrecorded { damage: Some(_) }));
         }
     }
 }

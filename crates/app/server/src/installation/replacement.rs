@@ -1,6 +1,6 @@
 //! Decides whether a server replaces a Prometheus server. If so, it imports Prometheus' history and allows
-//! only what Prometheus allowed. Only the first start in a directory decides this, so that an upgrade never
-//! makes a server reject pushes that it used to accept.
+//! only what Prometheus allowed. Only the first start in a directory decides this, so that a server never
+//! begins to reject pushes that it used to accept.
 
 use super::Installation;
 use super::directory::Directory;

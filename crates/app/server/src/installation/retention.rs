@@ -6,10 +6,10 @@
 //! bucket holds metrics that such a server would already have deleted.
 
 use super::Installation;
-use super::last_run::{DirectoryUse, modified};
+use super::last_run::DirectoryUse;
 use crate::config_source::ConfigSource;
 use crate::runtime_limits::RuntimeLimits;
-use anyhow::{Result, ensure};
+use anyhow::Result;
 use base::unit::{DAY_NS, Period};
 use bucket::Bucket;
 use config::Config;
@@ -17,7 +17,7 @@ use migrate::Product;
 use migrate::flags::prometheus::has_storage_path;
 use migrate::product::PROMETHEUS_RETENTION;
 use model::{PerSignal, Signal};
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::time::Duration;
 use tenant_state::{Documents, StateKind};
 
 /// Timeout for reading the catalogue, which happens only at the first start in a directory.
@@ -30,11 +30,8 @@ const DELETION_DELAY_NS: i64 = DAY_NS;
 pub enum DefaultRetention {
     On,
     Off,
-    /// The default applies unless the bucket has metrics that it would already have deleted, as of
-    /// `last_used` or, if that is `None`, as of now.
-    Unconfirmed {
-        last_used: Option<SystemTime>,
-    },
+    /// The default applies unless the bucket has metrics that it would already have deleted.
+    Unconfirmed,
 }
 
 impl DefaultRetention {
@@ -47,7 +44,6 @@ impl DefaultRetention {
         if source.product.is_some() && usage.last_run().is_none() {
             return Self::On;
         }
-        let has_its_name = source.is_named_after(product);
         match *usage {
             // The last run already kept metrics for 15 days or less (0 means forever), so the default deletes
             // nothing that it would have kept.
@@ -58,62 +54,19 @@ impl DefaultRetention {
             }
             // No server has run here, but a flag or the file's name points to Prometheus.
             DirectoryUse::New | DirectoryUse::Restored
-                if has_storage_path(&source.loki_flags) || has_its_name =>
+                if has_storage_path(&source.loki_flags) || source.is_named_after(product) =>
             {
-                Self::Unconfirmed { last_used: None }
-            }
-            // People edit and reload a `prometheus.yml` while its server runs.
-            DirectoryUse::Unrecorded { started, last_used, .. }
-                if has_run_as_prometheus(source, if has_its_name { last_used } else { started }) =>
-            {
-                Self::Unconfirmed { last_used: Some(last_used) }
+                Self::Unconfirmed
             }
             _ => Self::Off,
         }
     }
 }
 
-/// Whether version 0.1.0 had read this Prometheus-style file by `time`.
-///
-/// If the data is in Prometheus' directory, that is proof enough, because only such a file selects that
-/// directory. Any other directory may have been used before the file was written, so the file must not have
-/// been modified after `time`.
-pub fn has_run_as_prometheus(source: &ConfigSource, time: SystemTime) -> bool {
-    let has_its_directory = source.named_directory().is_none() || has_storage_path(&source.loki_flags);
-    has_its_directory
-        || source.config_file.as_deref().and_then(modified).is_some_and(|changed| changed <= time)
-}
-
 impl Installation {
-    /// Rejects the key `retention` in a file that an earlier release may have run with. Earlier releases
-    /// ignored the key, so the upgrade would start deleting data.
-    pub(crate) fn check_unread_retention(&self, config: &Config) -> Result<()> {
-        let may_have_ignored = match &self.directory.usage {
-            DirectoryUse::Recorded { last_run, .. } => {
-                !last_run.reads_retention && last_run.had_file_of(&self.source)
-            }
-            DirectoryUse::Unrecorded { damage, .. } => damage.is_none(),
-            DirectoryUse::New | DirectoryUse::Restored => false,
-        };
-        // Earlier releases rejected the key in `--set` and in a Prometheus file, so there it must be new.
-        let is_confirmed = self.product == Product::Prometheus
-            || self
-                .source
-                .set
-                .iter()
-                .any(|pair| pair.starts_with("retention=") || pair.starts_with("retention."));
-        ensure!(
-            !may_have_ignored || is_confirmed || !config.retention.is_set(),
-            "the release that last ran in {} ignored the key `retention`, which would delete data now. Start once without the key \
-             and add it while the server runs, or confirm it once with `--set retention=VALUE`",
-            self.directory.path.display()
-        );
-        Ok(())
-    }
-
     /// Records that a reload has replaced `old` by `new`. From then on, the default retention is the one that a restart would choose.
     pub(crate) fn record_reload(&mut self, old: &Config, new: &Config) {
-        if Signal::ALL.into_iter().all(|signal| retention_text(old, signal) == retention_text(new, signal)) {
+        if keep_the_same(old, new) {
             return;
         }
         self.record(new);
@@ -124,16 +77,17 @@ impl Installation {
     /// Removes an unconfirmed default retention from `config`, if the bucket has metrics that it would
     /// already have deleted, or if the age of the stored metrics cannot be determined.
     pub(crate) async fn confirm_retention(&mut self, config: &mut Config, bucket: &Bucket) -> Result<()> {
-        let DefaultRetention::Unconfirmed { last_used } = self.default_retention else { return Ok(()) };
+        if self.default_retention != DefaultRetention::Unconfirmed {
+            return Ok(());
+        }
         let without = self.source.load_as(self.product, false)?.config;
         if of_metrics(&without) == of_metrics(config) {
             return Ok(());
         }
-        let since_epoch = last_used.and_then(|time| time.duration_since(UNIX_EPOCH).ok());
-        let at_ns = since_epoch.map_or_else(|| bucket.clock().now_ns(), |time| time.as_nanos() as i64);
         let limits = RuntimeLimits::open(config)?.by_tenant();
         let pins = pins::PinStore::new(Documents::open(bucket, StateKind::Pins));
-        let (parse, at_ns) = (query::parse_row_selector, at_ns - DELETION_DELAY_NS);
+        let parse = query::parse_row_selector;
+        let at_ns = bucket.clock().now_ns() - DELETION_DELAY_NS;
         let expired =
             store::expired_rows(bucket, Signal::Sample, (config, &limits), parse, Some(&pins), at_ns);
         let reason = match tokio::time::timeout(CHECK_TIMEOUT, expired).await {
@@ -158,6 +112,16 @@ impl Installation {
 pub fn of_metrics(config: &Config) -> Period {
     let period = config.limits_config.retention(Signal::Sample);
     if config.compactor.retention_enabled { period } else { Period(0) }
+}
+
+/// Whether `config` keeps all data forever.
+pub fn keeps_everything(config: &Config) -> bool {
+    Signal::ALL.into_iter().all(|signal| retention_text(config, signal) == "forever")
+}
+
+/// Whether `a` and `b` keep the data of each signal equally long.
+pub fn keep_the_same(a: &Config, b: &Config) -> bool {
+    Signal::ALL.into_iter().all(|signal| retention_text(a, signal) == retention_text(b, signal))
 }
 
 /// Describes for operators how long the data of `signal` is kept.
