@@ -14,7 +14,6 @@ settings! {
         token_file: String = String::new(),
         /// Dashboards with their receivers and times. Each has the keys `dashboard`, `receiver` and `at`, and may have `weekdays`, `location`,
         /// `parameters` and `tenant`.
-        /// `boards` is an alias of `dashboards`, and `board` of `dashboard`.
         dashboards: Vec<ReportConfig> = Vec::new(),
     }
 }

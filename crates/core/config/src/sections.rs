@@ -441,7 +441,6 @@ settings! {
         /// Raise a built-in alert for each problem that `trefoil cluster status` reports. Full disks always raise alerts.
         health_alerts: bool = true,
         /// Directory with Grafana dashboards as `.json` files, which the UI shows to every tenant.
-        /// Alias: `boards_directory`.
         dashboards_directory: String = String::new(),
         /// Rules and dashboards from Kubernetes objects.
         kubernetes: KubernetesObjectsConfig,
