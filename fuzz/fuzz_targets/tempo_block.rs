@@ -21,14 +21,25 @@ static BLOCKS: LazyLock<Vec<(BlockMeta, Vec<u8>)>> = LazyLock::new(|| {
 
 fn read(meta: &BlockMeta, data: &Bytes) {
     let Ok(block) = Block::open(meta, data) else { return };
-    let options = ReadOptions {
-        verifies_checksums: false,
-        read_bytes: 500,
-        memory_bytes: 64 << 20,
-        ..ReadOptions::default()
-    };
+    let options = ReadOptions { read_bytes: 500, memory_bytes: 64 << 20, ..ReadOptions::default() };
     for group in 0..block.row_groups() {
         let _ = block.read(group, &options, &mut |_, _| Ok(()));
+    }
+}
+
+/// Changes the first byte of `data` by `flipped_bits`, and the next four so that a CRC-32 over them stays the
+/// same. Such a change passes the checksum of a page, and reaches the decoders.
+fn change_behind_checksum(data: &mut [u8], flipped_bits: u8) {
+    // A CRC stays the same if a multiple of its polynomial is added to the bytes.
+    const POLYNOMIAL: u64 = 0x1_db71_0641;
+    let mut multiple = 0;
+    for bit in 0..8 {
+        if (multiple ^ u64::from(flipped_bits)) & (1 << bit) != 0 {
+            multiple ^= POLYNOMIAL << bit;
+        }
+    }
+    for (byte, change) in data.iter_mut().zip(u64::to_le_bytes(multiple)) {
+        *byte ^= change;
     }
 }
 
@@ -38,9 +49,15 @@ libfuzzer_sys::fuzz_target!(|bytes: &[u8]| {
     if let Ok(meta) = BlockMeta::parse(bytes) {
         return read(&meta, &data.into());
     }
-    for [a, b, c, byte] in changes.as_chunks().0 {
-        let at = u32::from_le_bytes([*a, *b, *c, 0]) as usize % data.len();
-        data[at] = *byte;
+    for [low, middle, high, byte] in changes.as_chunks().0 {
+        let at = u32::from_le_bytes([*low, *middle, *high & 0x7f, 0]) as usize % data.len();
+        // The footer and the headers of pages have no checksum, so single bytes are changed too.
+        let keeps_checksum = *high & 0x80 != 0;
+        if keeps_checksum {
+            change_behind_checksum(&mut data[at..], *byte);
+        } else {
+            data[at] = *byte;
+        }
     }
     read(&meta, &data.into());
 });

@@ -5,9 +5,10 @@
 //! pages ─▶ column ─▶ rows ─▶ message, traces ─▶ OTLP requests
 //! ```
 //!
-//! The `parquet` crate decodes levels and values. The footer and the page headers are read here, because the crate
-//! allocates whatever they claim. docs/guide/migrate/import-tempo.md lists the limits.
+//! The `parquet` crate reads the footer and the pages, and decodes levels and values.
+//! docs/guide/migrate/import-tempo.md lists the limits.
 
+mod chunk_reader;
 mod column;
 mod footer;
 mod layout;
@@ -15,7 +16,6 @@ mod message;
 mod meta;
 mod pages;
 mod rows;
-mod thrift;
 mod traces;
 
 pub use meta::{BlockMeta, Version};
@@ -27,9 +27,10 @@ use footer::Footer;
 use layout::Layout;
 use rows::Rows;
 use std::ops::Range;
+use std::panic::{AssertUnwindSafe, catch_unwind};
 
 /// The file `data.parquet` of a block.
-pub trait Source {
+pub trait Source: Sync {
     /// Returns the size in bytes.
     fn size(&self) -> u64;
 
@@ -56,6 +57,15 @@ fn read_range(source: &dyn Source, range: Range<u64>) -> Result<Bytes> {
     bytes.ok_or_else(|| Error::corrupt("the file is shorter than its size says"))
 }
 
+/// Calls the `parquet` crate, which does not promise to return an error for every damaged page.
+fn catch_damage<T>(call: impl FnOnce() -> parquet::errors::Result<T>) -> Result<T> {
+    match catch_unwind(AssertUnwindSafe(call)) {
+        Ok(Ok(value)) => Ok(value),
+        Ok(Err(error)) => Err(Error::corrupt(format!("a page is damaged: {error}"))),
+        Err(_) => Err(Error::corrupt("a page is damaged: the Parquet decoder panicked")),
+    }
+}
+
 /// Settings for reading a row group.
 #[derive(Clone, Debug)]
 pub struct ReadOptions {
@@ -67,8 +77,6 @@ pub struct ReadOptions {
     pub read_bytes: u64,
     /// Memory for the dictionaries and the current pages of all columns.
     pub memory_bytes: usize,
-    /// Fuzzers turn this off to reach the decoders behind the checksums.
-    pub verifies_checksums: bool,
 }
 
 impl Default for ReadOptions {
@@ -78,7 +86,6 @@ impl Default for ReadOptions {
             request_bytes: 1 << 20,
             read_bytes: READ_BYTES,
             memory_bytes: 1 << 30,
-            verifies_checksums: true,
         }
     }
 }
@@ -106,7 +113,7 @@ impl<'a> Block<'a> {
 
     /// Returns the number of row groups. Each holds whole traces, and can be read without the others.
     pub fn row_groups(&self) -> usize {
-        self.footer.row_groups.len()
+        self.footer.metadata.num_row_groups()
     }
 
     /// Converts a row group.
@@ -114,12 +121,14 @@ impl<'a> Block<'a> {
     /// # Errors
     /// The errors of [`Block::open`] and of `sink`. Spans before the damage may have been delivered.
     pub fn read(&self, row_group: usize, options: &ReadOptions, sink: &mut Sink<'_>) -> Result<()> {
-        let group = self.footer.row_groups.get(row_group);
+        let group = self.footer.metadata.row_groups().get(row_group);
         let group = group.ok_or_else(|| Error::bug(format!("the block has no row group {row_group}")))?;
         let chunks: Vec<_> =
-            self.layout.leaves.iter().map(|at| (&self.footer.leaves[*at], &group.chunks[*at])).collect();
+            self.layout.leaves.iter().map(|at| (&self.footer.leaves[*at], group.column(*at))).collect();
         let mut rows = Rows::open(self.source, &chunks, options)?;
-        traces::convert(&self.layout, &mut rows, group.rows, options, sink)
+        let row_count = u64::try_from(group.num_rows())
+            .map_err(|_| Error::corrupt("the row group has a negative number of rows"))?;
+        traces::convert(&self.layout, &mut rows, row_count, options, sink)
     }
 }
 

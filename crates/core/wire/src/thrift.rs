@@ -85,11 +85,6 @@ impl<'a> Reader<'a> {
         self.rest.is_empty()
     }
 
-    /// Returns the bytes that have not been read.
-    pub fn rest(&self) -> &'a [u8] {
-        self.rest
-    }
-
     fn take(&mut self, count: usize) -> Result<&'a [u8], WireError> {
         let (head, tail) = self.rest.split_at_checked(count).ok_or_else(truncated)?;
         self.rest = tail;

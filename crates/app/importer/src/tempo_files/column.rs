@@ -1,16 +1,15 @@
 //! A cursor over the levels and values of one column.
 
+use crate::tempo_files::catch_damage;
 use crate::tempo_files::footer::Leaf;
 use crate::tempo_files::pages::{Pages, VALUE_BYTES};
 use base::{Error, Result};
-use parquet::basic::Encoding;
+use parquet::basic::Type;
 use parquet::column::page::{Page, PageMetadata, PageReader};
 use parquet::column::reader::ColumnReaderImpl;
 use parquet::data_type::{BoolType, ByteArrayType, DataType, DoubleType, Int32Type, Int64Type};
-use parquet::errors::{ParquetError, Result as ParquetResult};
-use parquet::schema::types::{ColumnDescriptor, ColumnPath, Type};
-use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::sync::{Arc, mpsc};
+use parquet::errors::Result as ParquetResult;
+use std::sync::mpsc;
 
 /// Rows that are decoded at once. The values of all columns should fit into the CPU's cache.
 const BATCH_ROWS: usize = 32;
@@ -55,18 +54,9 @@ struct TypedColumn<T: DataType> {
 }
 
 impl<T: DataType> TypedColumn<T> {
-    fn new(leaf: &Leaf, pages: PageQueue) -> Result<Self> {
-        let kind = Type::primitive_type_builder("", T::get_physical_type()).build().map_err(damaged)?;
-        let descriptor = ColumnDescriptor::new(
-            Arc::new(kind),
-            leaf.definition,
-            leaf.repetition,
-            ColumnPath::new(Vec::new()),
-        );
-        Ok(Self {
-            reader: Box::new(ColumnReaderImpl::new(Arc::new(descriptor), Box::new(pages))),
-            values: Vec::new(),
-        })
+    fn new(leaf: &Leaf, pages: PageQueue) -> Self {
+        let reader = ColumnReaderImpl::new(leaf.descriptor.clone(), Box::new(pages));
+        Self { reader: Box::new(reader), values: Vec::new() }
     }
 
     /// Returns the number of values and nulls.
@@ -84,10 +74,6 @@ enum Decoder {
     Bytes(TypedColumn<ByteArrayType>),
 }
 
-fn damaged(error: ParquetError) -> Error {
-    Error::corrupt(error.to_string())
-}
-
 /// A cursor over the entries of one column, which are decoded in batches. An entry is a value or a null, with
 /// its definition and repetition levels.
 pub struct Column<'a> {
@@ -101,7 +87,6 @@ pub struct Column<'a> {
     decoder: Decoder,
     pages: Pages<'a>,
     queue: mpsc::Sender<Page>,
-    has_dictionary: bool,
     /// Sizes of the largest data page and batch so far. They have been subtracted from the memory budget, and
     /// are never given back.
     page_bytes: usize,
@@ -112,12 +97,12 @@ impl<'a> Column<'a> {
     pub fn new(leaf: &'a Leaf, pages: Pages<'a>) -> Result<Self> {
         let (queue, receiver) = mpsc::channel();
         let input = PageQueue(receiver);
-        let decoder = match leaf.physical_type {
-            0 => Decoder::Bool(TypedColumn::new(leaf, input)?),
-            1 => Decoder::Int32(TypedColumn::new(leaf, input)?),
-            2 => Decoder::Int64(TypedColumn::new(leaf, input)?),
-            5 => Decoder::Double(TypedColumn::new(leaf, input)?),
-            6 => Decoder::Bytes(TypedColumn::new(leaf, input)?),
+        let decoder = match leaf.descriptor.physical_type() {
+            Type::BOOLEAN => Decoder::Bool(TypedColumn::new(leaf, input)),
+            Type::INT32 => Decoder::Int32(TypedColumn::new(leaf, input)),
+            Type::INT64 => Decoder::Int64(TypedColumn::new(leaf, input)),
+            Type::DOUBLE => Decoder::Double(TypedColumn::new(leaf, input)),
+            Type::BYTE_ARRAY => Decoder::Bytes(TypedColumn::new(leaf, input)),
             other => {
                 return Err(Error::corrupt(format!(
                     "the column {} has the unexpected type {other}",
@@ -134,7 +119,6 @@ impl<'a> Column<'a> {
             decoder,
             pages,
             queue,
-            has_dictionary: false,
             page_bytes: 0,
             batch_bytes: 0,
         })
@@ -187,10 +171,7 @@ impl<'a> Column<'a> {
         while self.decode()? == 0 {
             let Some(page) = self.pages.next(*free_bytes)? else { return Ok(()) };
             if matches!(page, Page::DictionaryPage { .. }) {
-                self.has_dictionary = true;
                 charge(free_bytes, &mut 0, page.buffer().len() + page.num_values() as usize * VALUE_BYTES);
-            } else if page.encoding() == Encoding::RLE_DICTIONARY && !self.has_dictionary {
-                return Err(Error::corrupt("its dictionary is missing"));
             } else {
                 charge(
                     free_bytes,
@@ -209,16 +190,13 @@ impl<'a> Column<'a> {
         let Self { definitions, repetitions, decoder, .. } = self;
         definitions.clear();
         repetitions.clear();
-        // The library does not promise to return an error for every damaged page.
-        let decoded = catch_unwind(AssertUnwindSafe(|| match decoder {
+        let entries = catch_damage(|| match decoder {
             Decoder::Bool(typed) => typed.decode(definitions, repetitions),
             Decoder::Int32(typed) => typed.decode(definitions, repetitions),
             Decoder::Int64(typed) => typed.decode(definitions, repetitions),
             Decoder::Double(typed) => typed.decode(definitions, repetitions),
             Decoder::Bytes(typed) => typed.decode(definitions, repetitions),
-        }));
-        let entries =
-            decoded.map_err(|_| Error::corrupt("the Parquet decoder panicked"))?.map_err(damaged)?;
+        })?;
         // A required column outside all lists stores no levels.
         definitions.resize(entries, 0);
         Ok(entries)

@@ -84,6 +84,14 @@ const FIXED_COLUMNS: [(&str, &str, &str); 11] = [
     (SPAN, "HttpStatusCode", "http.status_code"),
 ];
 
+/// A column that holds the values of one attribute.
+struct NamedColumn {
+    name: String,
+    key: String,
+    /// Whether every intact block of this version and description has the column.
+    is_required: bool,
+}
+
 /// The columns of a field of an OTLP message.
 pub enum Field {
     /// A text, bytes or an integer.
@@ -251,25 +259,48 @@ impl Builder<'_> {
 
     /// Returns the fields for the attributes of `owner`, and for the number of its dropped attributes.
     fn attributes(&mut self, owner: &AttributeOwner) -> Result<Message> {
-        let &AttributeOwner { group, scope, depth, attributes_field, dropped_count_field } = owner;
+        let &AttributeOwner { group, depth, attributes_field, dropped_count_field, .. } = owner;
         let mut fields = vec![(attributes_field, Field::Attributes(self.general_attributes(group, depth)?))];
-        let mut named = Vec::new();
-        for (kind, prefix) in [("string", "String"), ("int", "Int")] {
-            let names = (1..=DEDICATED_COLUMNS_MAX).map(|at| format!("DedicatedAttributes.{prefix}{at:02}"));
-            named.extend(names.zip(self.meta.dedicated(scope, kind)));
-        }
-        let fixed = FIXED_COLUMNS.iter().filter(|(own_group, ..)| *own_group == group);
-        named.extend(fixed.map(|(_, name, key)| ((*name).to_owned(), *key)));
-        for (name, key) in named {
-            // Without its column, the attribute is in the general list.
-            if let Ok(column) = self.column(group, &name) {
-                fields.push((attributes_field, Field::Attribute { key: key.to_owned(), column, depth }));
+        for NamedColumn { name, key, is_required } in self.named_columns(owner) {
+            match self.column(group, &name) {
+                Ok(column) => fields.push((attributes_field, Field::Attribute { key, column, depth })),
+                // A damaged name must not make a column look absent, or its attribute would be lost.
+                Err(error) if is_required => return Err(error),
+                // Without its column, the attribute is in the general list.
+                Err(_) => {}
             }
         }
         if (self.version, group) != (Version::V3, RESOURCE) {
             fields.extend(self.scalars(group, &[(dropped_count_field, "DroppedAttributesCount")])?);
         }
         Ok(fields)
+    }
+
+    /// Lists the dedicated and the fixed columns that the attributes of `owner` may have.
+    fn named_columns(&self, owner: &AttributeOwner) -> Vec<NamedColumn> {
+        let mut columns = Vec::new();
+        for (kind, prefix) in [("string", "String"), ("int", "Int")] {
+            // Tempo has at least this many dedicated columns of the kind.
+            let required_count = match (self.version, owner.group, kind) {
+                (Version::V3 | Version::V4, RESOURCE | SPAN, "string") => 10,
+                (Version::V5, RESOURCE | SPAN | EVENT, _) => 5,
+                _ => 0,
+            };
+            for (number, key) in (1..=DEDICATED_COLUMNS_MAX).zip(self.meta.dedicated(owner.scope, kind)) {
+                columns.push(NamedColumn {
+                    name: format!("DedicatedAttributes.{prefix}{number:02}"),
+                    key: key.to_owned(),
+                    is_required: number <= required_count,
+                });
+            }
+        }
+        for (group, name, key) in FIXED_COLUMNS {
+            if group == owner.group {
+                let is_required = self.version != Version::V5;
+                columns.push(NamedColumn { name: name.to_owned(), key: key.to_owned(), is_required });
+            }
+        }
+        columns
     }
 
     fn general_attributes(&mut self, owner: &str, depth: i16) -> Result<Attributes> {

@@ -1,191 +1,94 @@
-//! Reads, checks and decompresses the pages of a Parquet column chunk.
-//!
-//! Page headers are Thrift structs, whose fields are looked up here by their ids in the Parquet format.
+//! Reads the pages of a Parquet column chunk, and checks what the decoders of the `parquet` crate take on trust.
 
-use crate::tempo_files::footer::Chunk;
-use crate::tempo_files::thrift::{Numbers, read_struct};
-use crate::tempo_files::{ReadOptions, Source, read_range};
+use crate::tempo_files::chunk_reader::BufferedChunk;
+use crate::tempo_files::footer::range_of;
+use crate::tempo_files::{ReadOptions, Source, catch_damage};
 use base::{Error, Result};
-use bytes::{Buf as _, Bytes};
-use crc_fast::CrcAlgorithm;
+use bytes::Bytes;
 use model::varint;
 use parquet::basic::Encoding;
-use parquet::column::page::Page;
-use std::ops::Range;
-use wire::decompress;
-use wire::thrift::{Protocol, Reader, Type};
+use parquet::column::page::{Page, PageReader as _};
+use parquet::file::metadata::ColumnChunkMetaData;
+use parquet::file::reader::SerializedPageReader;
+use std::sync::Arc;
 
 /// Default size of a ranged read.
 pub const READ_BYTES: u64 = 1 << 20;
-/// Maximum size of a page header, which may contain the page's min and max values.
-const HEADER_BYTES_MAX: usize = 64 << 20;
 /// Maximum number of values and nulls in a data page. Tempo begins a new page after 256 kB, but never within a trace.
 const PAGE_VALUES_MAX: u32 = 1 << 22;
 /// Maximum memory of a decoded value with its levels.
 pub const VALUE_BYTES: usize = 40;
-
-const DICTIONARY_PAGE: i64 = 2;
-const DATA_PAGE_V2: i64 = 3;
+/// The shortest value of a dictionary is a 32-bit integer, or the length of an empty text.
+const DICTIONARY_VALUE_BYTES_MIN: usize = 4;
 
 pub struct Pages<'a> {
-    source: &'a dyn Source,
-    options: &'a ReadOptions,
-    codec: i64,
-    buffer: Bytes,
-    /// The part of the chunk that follows the buffer.
-    unread: Range<u64>,
-}
-
-struct Header {
-    common: Numbers,
-    /// Fields that depend on the type of the page.
-    specific: Numbers,
+    reader: SerializedPageReader<BufferedChunk<'a>>,
+    input: BufferedChunk<'a>,
+    memory_bytes: usize,
 }
 
 impl<'a> Pages<'a> {
-    /// `buffer` holds the first bytes of `chunk`.
-    pub fn new(source: &'a dyn Source, options: &'a ReadOptions, chunk: &Chunk, buffer: Bytes) -> Self {
-        let unread = chunk.range.start + buffer.len() as u64..chunk.range.end;
-        Self { source, options, codec: chunk.codec, buffer, unread }
+    /// `first_bytes` is the beginning of `chunk`.
+    pub fn new(
+        source: &'a dyn Source,
+        options: &ReadOptions,
+        chunk: &ColumnChunkMetaData,
+        first_bytes: Bytes,
+    ) -> Result<Self> {
+        let input = BufferedChunk::new(source, range_of(chunk), first_bytes, options.read_bytes);
+        // The reader uses the number of rows only with a page index.
+        let reader = catch_damage(|| SerializedPageReader::new(Arc::new(input.clone()), chunk, 0, None))?;
+        Ok(Self { reader, input, memory_bytes: options.memory_bytes })
     }
 
     /// Returns the next page, or `None` after the last. Fails if the decoded page could take more than
     /// `free_bytes`.
     pub fn next(&mut self, free_bytes: usize) -> Result<Option<Page>> {
-        if self.buffer.is_empty() && self.unread.is_empty() {
-            return Ok(None);
+        let next_page = catch_damage(|| self.reader.get_next_page());
+        if let Some(error) = self.input.take_source_error() {
+            return Err(error);
         }
-        let Header { common, specific } = self.read_header()?;
-        let size = common.required::<u32>(2, "size of a page")? as usize;
-        let stored_size = common.required::<u32>(3, "stored size of a page")? as usize;
-        let num_values: u32 = specific.required(1, "number of values of a page")?;
-        let needed = size.max(stored_size) as u64 + u64::from(num_values) * VALUE_BYTES as u64;
-        if needed > free_bytes as u64 {
+        let Some(page) = next_page? else { return Ok(None) };
+        let needed_bytes = page.buffer().len() as u64 + u64::from(page.num_values()) * VALUE_BYTES as u64;
+        if needed_bytes > free_bytes as u64 {
             return Err(Error::limit(format!(
-                "a page needs {needed} bytes of memory, but only {free_bytes} of {} are free",
-                self.options.memory_bytes
+                "a page needs {needed_bytes} bytes of memory, but only {free_bytes} of {} are free",
+                self.memory_bytes
             )));
         }
-        let stored = self.take(stored_size)?;
-        if let Some(checksum) = common.get(4).filter(|_| self.options.verifies_checksums)
-            && checksum as u32 != crc_fast::checksum(CrcAlgorithm::Crc32IsoHdlc, &stored) as u32
-        {
-            return Err(Error::corrupt("a page has a wrong checksum"));
-        }
-        // Field 1 is the page type. The size of a dictionary must allow at least 4 bytes for each of its
-        // values.
-        match common.get(1) {
-            Some(DICTIONARY_PAGE) if num_values as usize <= size / 4 => {
-                let buf = self.decompress(stored, size)?;
-                Ok(Some(Page::DictionaryPage {
-                    buf,
-                    num_values,
-                    encoding: Encoding::PLAIN,
-                    is_sorted: false,
-                }))
-            }
-            Some(DATA_PAGE_V2) => self.data_page(&specific, stored, size, num_values).map(Some),
-            _ => Err(Error::corrupt("a page is neither a valid dictionary nor a data page of version 2")),
-        }
+        check(&page)?;
+        Ok(Some(page))
     }
+}
 
-    fn data_page(&self, header: &Numbers, mut stored: Bytes, size: usize, num_values: u32) -> Result<Page> {
-        if num_values > PAGE_VALUES_MAX {
-            return Err(Error::limit(format!(
-                "a page has {num_values} values; the limit is {PAGE_VALUES_MAX}"
-            )));
-        }
-        let def_levels_byte_len: u32 = header.required(5, "size of the definition levels")?;
-        let rep_levels_byte_len: u32 = header.required(6, "size of the repetition levels")?;
-        let level_bytes = def_levels_byte_len.saturating_add(rep_levels_byte_len) as usize;
-        if level_bytes > stored.len().min(size) {
-            return Err(Error::corrupt("the levels of a page are longer than the page"));
-        }
-        // In version 2, the levels come first and are never compressed. Field 7 says whether the values are.
-        let levels = stored.split_to(level_bytes);
-        let values =
-            if header.get(7) == Some(0) { stored } else { self.decompress(stored, size - level_bytes)? };
-        let encoding = match header.required::<i64>(4, "encoding of a page")? {
-            0 => Encoding::PLAIN,
-            5 => check_deltas(&values, num_values).map(|()| Encoding::DELTA_BINARY_PACKED)?,
-            6 => check_deltas(&values, num_values).map(|()| Encoding::DELTA_LENGTH_BYTE_ARRAY)?,
-            8 => Encoding::RLE_DICTIONARY,
-            other => {
-                return Err(Error::corrupt(format!(
-                    "a page has the encoding {other}, which Tempo does not use"
-                )));
+/// Checks the header of a page against its content. The checksum does not cover the header.
+fn check(page: &Page) -> Result<()> {
+    match page {
+        Page::DictionaryPage { buf, num_values, .. } => {
+            if *num_values as usize > buf.len() / DICTIONARY_VALUE_BYTES_MIN {
+                return Err(Error::corrupt("a dictionary has more values than its page can hold"));
             }
-        };
-        Ok(Page::DataPageV2 {
-            buf: [levels, values].concat().into(),
-            num_values,
-            encoding,
-            num_nulls: header.required(2, "number of nulls of a page")?,
-            num_rows: header.required(3, "number of rows of a page")?,
-            def_levels_byte_len,
-            rep_levels_byte_len,
-            is_compressed: false,
-            statistics: None,
-        })
-    }
-
-    fn decompress(&self, stored: Bytes, size: usize) -> Result<Bytes> {
-        let decode = |encoding| decompress::decompress(encoding, &stored, size as u64).ok().map(Bytes::from);
-        let bytes = match self.codec {
-            _ if size == 0 => Some(Bytes::new()),
-            0 => Some(stored.clone()),
-            1 => decode(decompress::Encoding::Snappy),
-            6 => decode(decompress::Encoding::Zstd),
-            other => {
-                return Err(Error::corrupt(format!("it has the codec {other}, which Tempo does not use")));
-            }
-        };
-        bytes
-            .filter(|bytes| bytes.len() == size)
-            .ok_or_else(|| Error::corrupt("a page cannot be decompressed"))
-    }
-
-    /// Parses a page header. Its length is not stored, so parsing is retried with more input each time it fails.
-    fn read_header(&mut self) -> Result<Header> {
-        loop {
-            let (mut reader, mut specific) =
-                (Reader::new(&self.buffer, Protocol::Compact), Numbers::default());
-            let common = read_struct(&mut reader, &mut |reader, field| {
-                // Fields 5, 7 and 8 are the headers of a data page, a dictionary page and a data page of
-                // version 2.
-                let (5 | 7 | 8, Type::Struct) = field else { return Ok(false) };
-                specific = read_struct(reader, &mut |_, _| Ok(false))?;
-                Ok(true)
-            });
-            if let Ok(common) = common {
-                let length = self.buffer.len() - reader.rest().len();
-                self.buffer.advance(length);
-                return Ok(Header { common, specific });
-            }
-            if self.unread.is_empty() || self.buffer.len() >= HEADER_BYTES_MAX {
-                return Err(Error::corrupt("the header of a page is damaged"));
-            }
-            self.read_more(self.buffer.len() as u64 + 1)?;
+            Ok(())
         }
-    }
-
-    fn take(&mut self, length: usize) -> Result<Bytes> {
-        let missing = length.saturating_sub(self.buffer.len()) as u64;
-        if self.unread.start + missing > self.unread.end {
-            return Err(Error::corrupt("a page is longer than its column"));
+        Page::DataPageV2 { buf, num_values, encoding, def_levels_byte_len, rep_levels_byte_len, .. } => {
+            let level_bytes = def_levels_byte_len.saturating_add(*rep_levels_byte_len) as usize;
+            let Some(values) = buf.get(level_bytes..) else {
+                return Err(Error::corrupt("the levels of a page are longer than the page"));
+            };
+            check_values(values, *encoding, *num_values)
         }
-        if missing > 0 {
-            self.read_more(missing)?;
-        }
-        Ok(self.buffer.split_to(length))
+        Page::DataPage { .. } => Err(Error::corrupt("a data page has version 1, which Tempo does not use")),
     }
+}
 
-    fn read_more(&mut self, bytes: u64) -> Result<()> {
-        let end = self.unread.end.min(self.unread.start + bytes.max(self.options.read_bytes));
-        let more = read_range(self.source, self.unread.start..end)?;
-        self.buffer = [&self.buffer[..], &more[..]].concat().into();
-        self.unread.start = end;
-        Ok(())
+fn check_values(values: &[u8], encoding: Encoding, count: u32) -> Result<()> {
+    if count > PAGE_VALUES_MAX {
+        return Err(Error::limit(format!("a page has {count} values; the limit is {PAGE_VALUES_MAX}")));
+    }
+    match encoding {
+        Encoding::PLAIN | Encoding::RLE_DICTIONARY => Ok(()),
+        Encoding::DELTA_BINARY_PACKED | Encoding::DELTA_LENGTH_BYTE_ARRAY => check_deltas(values, count),
+        other => Err(Error::corrupt(format!("a page has the encoding {other}, which Tempo does not use"))),
     }
 }
 

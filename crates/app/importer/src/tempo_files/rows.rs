@@ -3,10 +3,11 @@
 //! Version 2 pages begin at a row boundary, so all input for a row is decoded before the row is walked.
 
 use crate::tempo_files::column::{Column, Value};
-use crate::tempo_files::footer::{Chunk, Leaf};
+use crate::tempo_files::footer::{Leaf, range_of};
 use crate::tempo_files::pages::Pages;
 use crate::tempo_files::{ReadOptions, Source};
 use base::{Error, Result};
+use parquet::file::metadata::ColumnChunkMetaData;
 use std::ops::Range;
 
 /// Position of a column among those that are read.
@@ -23,19 +24,17 @@ pub struct Rows<'a> {
 impl<'a> Rows<'a> {
     pub fn open(
         source: &'a dyn Source,
-        chunks: &[(&'a Leaf, &Chunk)],
-        options: &'a ReadOptions,
+        chunks: &[(&'a Leaf, &ColumnChunkMetaData)],
+        options: &ReadOptions,
     ) -> Result<Self> {
         // Most columns are small, so one call reads the beginnings of all.
-        let beginning = |range: &Range<u64>| range.start..range.end.min(range.start + options.read_bytes);
-        let ranges: Vec<_> = chunks.iter().map(|(_, chunk)| beginning(&chunk.range)).collect();
+        let beginning = |range: Range<u64>| range.start..range.end.min(range.start + options.read_bytes);
+        let ranges: Vec<_> = chunks.iter().map(|(_, chunk)| beginning(range_of(chunk))).collect();
         let mut buffers = source.read(&ranges)?.into_iter();
         let mut columns = Vec::with_capacity(chunks.len());
         for (leaf, chunk) in chunks {
-            columns.push(Column::new(
-                leaf,
-                Pages::new(source, options, chunk, buffers.next().unwrap_or_default()),
-            )?);
+            let pages = Pages::new(source, options, chunk, buffers.next().unwrap_or_default())?;
+            columns.push(Column::new(leaf, pages)?);
         }
         Ok(Self { columns, free_bytes: options.memory_bytes })
     }

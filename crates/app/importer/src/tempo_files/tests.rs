@@ -103,6 +103,70 @@ fn a_truncated_file_or_a_wrong_format_is_an_error() {
 }
 
 #[test]
+fn a_footer_may_be_longer_than_the_first_read() {
+    const PADDING_BYTES: u32 = 300 << 10;
+    let (meta, data) = &blocks(3)[0];
+    let (start, end) = data.split_last_chunk::<8>().unwrap();
+    let footer_bytes = u32::from_le_bytes(*end.first_chunk().unwrap()) + PADDING_BYTES;
+    let mut padded = start.to_vec();
+    padded.resize(start.len() + PADDING_BYTES as usize, 0);
+    padded.extend(footer_bytes.to_le_bytes());
+    padded.extend(b"PAR1");
+    let options = ReadOptions::default();
+    assert!(
+        requests(meta, &Bytes::from(padded), &options).unwrap() == requests(meta, data, &options).unwrap()
+    );
+}
+
+#[test]
+fn a_damaged_name_does_not_hide_an_attribute() {
+    for (version, name) in [(3, "HttpMethod"), (4, "String01"), (5, "Int01")] {
+        let (meta, data) = &blocks(version)[0];
+        // The first occurrence is in the schema.
+        let position = data.windows(name.len()).position(|bytes| bytes == name.as_bytes()).unwrap();
+        let mut damaged = data.to_vec();
+        damaged[position] = b'X';
+        let error = requests(meta, &Bytes::from(damaged), &ReadOptions::default()).unwrap_err();
+        assert!(error.message().contains(&format!("{name} is missing")), "{error}");
+    }
+}
+
+#[test]
+fn a_changed_value_fails_the_checksum() {
+    let (meta, data) = &blocks(3)[0];
+    let footer = Footer::read(data).unwrap();
+    let trace_ids = footer::range_of(footer.metadata.row_group(0).column(0));
+    let mut damaged = data.to_vec();
+    damaged[trace_ids.end as usize - 1] ^= 1;
+    let error = requests(meta, &Bytes::from(damaged), &ReadOptions::default()).unwrap_err();
+    assert!(error.message().contains("checksum"), "{error}");
+}
+
+/// A file in a bucket that goes down after the footer and the beginnings of the columns were read.
+struct FailingFile(Bytes);
+
+impl Source for FailingFile {
+    fn size(&self) -> u64 {
+        self.0.size()
+    }
+
+    fn read(&self, ranges: &[Range<u64>]) -> Result<Vec<Bytes>> {
+        match ranges {
+            [range] if range.end < self.size() => Err(Error::unavailable("the bucket is down")),
+            _ => Source::read(&self.0, ranges),
+        }
+    }
+}
+
+#[test]
+fn a_failure_of_the_source_is_no_damage() {
+    let (meta, data) = blocks(3).remove(0);
+    let options = ReadOptions { read_bytes: 7, ..ReadOptions::default() };
+    let error = requests(&meta, &FailingFile(data), &options).unwrap_err();
+    assert_eq!(error.kind(), ErrorKind::Unavailable, "{error}");
+}
+
+#[test]
 fn dedicated_columns_are_numbered_by_scope_and_type() {
     let meta = |format| {
         let json = serde_json::json!({
@@ -133,9 +197,27 @@ proptest! {
             Ok(found) => prop_assert!(found == requests(meta, data, &options).unwrap()),
             Err(error) => {
                 prop_assert!(matches!(error.kind(), ErrorKind::Corrupt | ErrorKind::Limit), "{error}");
-                let unchecked = requests(meta, &damaged, &ReadOptions { verifies_checksums: false, ..options });
-                prop_assert!(!unchecked.is_err_and(|error| error.message().contains("panicked")));
+                prop_assert!(!error.message().contains("panicked"), "{error}");
             }
+        }
+    }
+
+    #[test]
+    fn damage_that_checksums_miss_causes_no_panic(
+        version in 3u8..=5,
+        at in any::<prop::sample::Index>(),
+        bit in 0..8,
+    ) {
+        // A CRC-32 stays the same if a multiple of its polynomial is added to the bytes.
+        const POLYNOMIAL: u64 = 0x1_db71_0641;
+        let (meta, data) = &blocks(version)[0];
+        let mut damaged = data.to_vec();
+        let start = at.index(damaged.len());
+        for (byte, change) in damaged[start..].iter_mut().zip(u64::to_le_bytes(POLYNOMIAL << bit)) {
+            *byte ^= change;
+        }
+        if let Err(error) = requests(meta, &Bytes::from(damaged), &ReadOptions::default()) {
+            prop_assert!(!error.message().contains("panicked"), "{error}");
         }
     }
 }
