@@ -1,6 +1,8 @@
 //! Reads files that people write. Editors on Windows may begin them with a byte order mark, which is not a part of their text.
 
-use std::io;
+use encoding_rs_io::DecodeReaderBytesBuilder;
+use std::fs::File;
+use std::io::{self, Read as _};
 use std::path::Path;
 
 const MARK: &str = "\u{feff}";
@@ -15,7 +17,14 @@ pub fn without_mark(text: &str) -> &str {
 /// # Errors
 /// The errors of the file system.
 pub fn read_bytes(path: impl AsRef<Path>) -> io::Result<Vec<u8>> {
-    std::fs::read(path).map(unmarked)
+    let file = File::open(path)?;
+    let mut content = Vec::new();
+    DecodeReaderBytesBuilder::new()
+        .utf8_passthru(true)
+        .strip_bom(true)
+        .build(file)
+        .read_to_end(&mut content)?;
+    Ok(content)
 }
 
 /// Reads a file as [`read_bytes`] does, as text.
@@ -31,27 +40,22 @@ pub fn read(path: impl AsRef<Path>) -> io::Result<String> {
 /// # Errors
 /// Text in another encoding.
 pub fn decode(content: Vec<u8>) -> io::Result<String> {
-    String::from_utf8(unmarked(content)).map_err(|error| {
-        let at = error.utf8_error().valid_up_to();
-        io::Error::new(
-            io::ErrorKind::InvalidData,
-            format!("byte {at} is not valid UTF-8; save the file as UTF-8"),
-        )
-    })
+    // A byte order mark overrides UTF-8.
+    let (text, encoding, has_invalid_bytes) = encoding_rs::UTF_8.decode(&content);
+    if has_invalid_bytes {
+        let cause = format!("is not valid {}", encoding.name());
+        return Err(unreadable(&text, char::REPLACEMENT_CHARACTER, &cause));
+    }
+    if text.contains('\0') {
+        return Err(unreadable(&text, '\0', "has a zero byte, as UTF-16 without a byte order mark does"));
+    }
+    Ok(text.into_owned())
 }
 
-fn unmarked(mut content: Vec<u8>) -> Vec<u8> {
-    let unit: fn([u8; 2]) -> u16 = match content.as_slice() {
-        [0xef, 0xbb, 0xbf, ..] => return content.split_off(MARK.len()),
-        [0xff, 0xfe, ..] => u16::from_le_bytes,
-        [0xfe, 0xff, ..] => u16::from_be_bytes,
-        _ => return content,
-    };
-    let (pairs, rest) = content.as_chunks::<2>();
-    match char::decode_utf16(pairs.iter().skip(1).copied().map(unit)).collect::<Result<String, _>>() {
-        Ok(text) if rest.is_empty() => text.into_bytes(),
-        _ => content,
-    }
+/// Returns an error about the first line of `text` that has `character`.
+fn unreadable(text: &str, character: char, cause: &str) -> io::Error {
+    let line_number = 1 + text.lines().take_while(|line| !line.contains(character)).count();
+    io::Error::new(io::ErrorKind::InvalidData, format!("line {line_number} {cause}; save the file as UTF-8"))
 }
 
 #[cfg(test)]
@@ -63,10 +67,20 @@ mod tests {
         let marked = "\u{feff}grüße: 𝄞";
         let little = marked.encode_utf16().flat_map(u16::to_le_bytes).collect();
         let big = marked.encode_utf16().flat_map(u16::to_be_bytes).collect();
-        for content in [marked.into(), "grüße: 𝄞".into(), little, big] {
-            assert_eq!(decode(content).unwrap(), "grüße: 𝄞");
+        let file = tempfile::NamedTempFile::new().unwrap();
+        let contents: [Vec<u8>; 4] = [marked.into(), "grüße: 𝄞".into(), little, big];
+        for content in contents {
+            std::fs::write(file.path(), content).unwrap();
+            assert_eq!(read(file.path()).unwrap(), "grüße: 𝄞");
+            assert_eq!(read_bytes(file.path()).unwrap(), "grüße: 𝄞".as_bytes());
         }
-        assert!(decode(b"gr\xfc".to_vec()).unwrap_err().to_string().starts_with("byte 2 "));
-        assert!(decode(b"\xff\xfea".to_vec()).is_err());
+    }
+
+    #[test]
+    fn unreadable_text_names_its_line_and_the_cause() {
+        let error = |content: &[u8]| decode(content.to_vec()).unwrap_err().to_string();
+        assert_eq!(error(b"a\ngr\xfc"), "line 2 is not valid UTF-8; save the file as UTF-8");
+        assert!(error(b"\xff\xfea").starts_with("line 1 is not valid UTF-16LE"));
+        assert!(error(b"a\0:\0").contains("UTF-16 without a byte order mark"));
     }
 }

@@ -1,6 +1,8 @@
 //! Recognises compression, archives and binary files by their first bytes. Names of files are no evidence: `messages.1` may be
 //! compressed, and `app.gz` may not.
 
+use crate::Encoding;
+
 /// Kind of content.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Content {
@@ -22,6 +24,8 @@ pub enum Content {
     Tar,
     /// Binary content, with a human-readable name for its format.
     Binary(&'static str),
+    /// Too many control characters for text: an unknown binary format, or text whose encoding must be given.
+    Unreadable,
 }
 
 /// First bytes of compressed files and archives.
@@ -54,6 +58,11 @@ const TAR_MARK: (usize, &[u8]) = (257, b"ustar");
 
 /// Recognises the content of a file that begins with `start`.
 pub fn detect(start: &[u8]) -> Content {
+    detect_with_encoding(start, None)
+}
+
+/// Recognises the content of a file that begins with `start`, and whose text would be in `encoding`.
+pub fn detect_with_encoding(start: &[u8], encoding: Option<Encoding>) -> Content {
     if let Some((_, content)) = PACKED.iter().find(|(magic, _)| start.starts_with(magic)) {
         return *content;
     }
@@ -62,8 +71,8 @@ pub fn detect(start: &[u8]) -> Content {
     }
     match BINARY.iter().find(|(magic, _)| start.starts_with(magic)) {
         Some((_, name)) => Content::Binary(name),
-        None if is_binary(start) => Content::Binary("a binary file"),
-        None => Content::Text,
+        None if is_readable(start, encoding) => Content::Text,
+        None => Content::Unreadable,
     }
 }
 
@@ -76,12 +85,20 @@ pub fn is_clear(start: &[u8]) -> bool {
     !is_open && !start.contains(&0)
 }
 
+fn is_readable(start: &[u8], encoding: Option<Encoding>) -> bool {
+    if Encoding::of_mark(start).is_some() {
+        return true;
+    }
+    match encoding {
+        // In all other encodings, control characters are single bytes.
+        Some(encoding) if encoding.is_utf16() => !is_binary(encoding.decode(start).as_bytes()),
+        _ => !is_binary(start),
+    }
+}
+
 /// Whether more than 5% of `start` are control characters other than those that are common in logs, such as
 /// tabs and escapes.
 fn is_binary(start: &[u8]) -> bool {
-    if super::encoding::of_start(start).is_some() {
-        return false;
-    }
     // A log that was truncated while it was written begins with zeros.
     let zeros = start.iter().take_while(|byte| **byte == 0).count();
     let text = &start[zeros..];

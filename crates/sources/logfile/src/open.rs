@@ -1,7 +1,7 @@
 //! Opens files, decompresses them and unpacks archives, by their content.
 
 use crate::content::{self, Content};
-use crate::encoding::{self, DecodingReader, Encoding};
+use crate::encoding::Encoding;
 use crate::lines::LineReader;
 use crate::read_error::read_error;
 use crate::unpack::unpack;
@@ -20,6 +20,9 @@ const DEPTH_MAX: usize = 5;
 const START_BYTES: usize = 4096;
 /// Earlier modification times are placeholders: archives and images store dates such as 1980-01-01 if the real date is unknown.
 const OLDEST_FILE_NS: i64 = 20 * 365 * DAY_NS;
+/// The reason why [`Content::Unreadable`] is skipped.
+const UNREADABLE: &str =
+    "a binary file, or UTF-16 without a byte order mark, which needs --encoding utf-16le or utf-16be";
 
 /// A text in a file: the file itself, or a member of an archive.
 pub struct LogText<'a> {
@@ -42,8 +45,8 @@ pub struct SkippedText {
 /// Receives each text of a file. An error ends the reading.
 pub type TextVisitor<'v> = dyn FnMut(LogText<'_>) -> Result<()> + 'v;
 
-/// Reads all texts of the file at `path`. `encoding` replaces detection. `read_bytes` is increased by the bytes that are read
-/// from the file, for progress.
+/// Reads all texts of the file at `path`. `encoding` applies to texts without a byte order mark. `read_bytes` is
+/// increased by the bytes that are read from the file, for progress.
 ///
 /// # Errors
 /// [`base::ErrorKind::Missing`] and [`base::ErrorKind::Invalid`] for files that cannot be opened or unpacked; errors of
@@ -107,11 +110,15 @@ impl Opener<'_, '_> {
     ) -> Result<()> {
         let unpacked: Box<dyn Read + '_> = match content::detect(start) {
             Content::Text => return self.visit(name, modified_ns, start, input),
-            Content::Binary(_) if self.encoding.is_some() => {
+            Content::Binary(_) | Content::Unreadable if self.encoding.is_some() => {
                 return self.visit(name, modified_ns, start, input);
             }
             Content::Binary(what) => {
                 self.skip(name, what);
+                return Ok(());
+            }
+            Content::Unreadable => {
+                self.skip(name, UNREADABLE);
                 return Ok(());
             }
             _ if depth == DEPTH_MAX => {
@@ -149,18 +156,9 @@ impl Opener<'_, '_> {
         input: Box<dyn Read + '_>,
     ) -> Result<()> {
         let modified_ns = modified_ns.filter(|modified_ns| *modified_ns > OLDEST_FILE_NS);
-        let input: Box<dyn Read + '_> = match self.encoding.or_else(|| encoding::of_start(start)) {
-            // Strip only the byte order mark, without decoding, so that invalid bytes are preserved.
-            Some(encoding) if encoding.is_utf8() => {
-                const MARK: &[u8] = b"\xef\xbb\xbf";
-                let mut input = input;
-                if start.starts_with(MARK) {
-                    let mut mark = [0; MARK.len()];
-                    input.read_exact(&mut mark).map_err(|error| read_error(&name, error))?;
-                }
-                input
-            }
-            Some(encoding) => Box::new(DecodingReader::new(input, encoding)),
+        let input: Box<dyn Read + '_> = match Encoding::of_mark(start).or(self.encoding) {
+            Some(encoding) => Box::new(encoding.reader(input)),
+            // The library would wait for three bytes, and so hold back a short first line of a pipe.
             None => input,
         };
         let lines = LineReader::new(&name, input);

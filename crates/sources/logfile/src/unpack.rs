@@ -25,7 +25,7 @@ pub fn unpack<'r>(content: Content, name: &str, input: Box<dyn Read + 'r>) -> Re
             Box::new(lzma_rust2::XzReader::new_mem_limit(BufReader::new(input), true, XZ_MEMORY_KIB))
         }
         Content::Lz4 => Box::new(lz4_flex::frame::FrameDecoder::new(input)),
-        Content::Text | Content::Zip | Content::Tar | Content::Binary(_) => input,
+        Content::Text | Content::Zip | Content::Tar | Content::Binary(_) | Content::Unreadable => input,
     })
 }
 
@@ -42,7 +42,7 @@ pub fn open_compressed(path: &Path, mut file: File) -> Result<Option<Box<dyn Rea
     file.by_ref().take(START_BYTES).read_to_end(&mut start).map_err(read_error)?;
     let content = content::detect(&start);
     match content {
-        Content::Text | Content::Tar | Content::Binary(_) => return Ok(None),
+        Content::Text | Content::Tar | Content::Binary(_) | Content::Unreadable => return Ok(None),
         Content::Zip => return only_member(file).map_err(read_error),
         _ => {}
     }

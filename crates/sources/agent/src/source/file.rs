@@ -62,7 +62,7 @@ use known::KnownPositions;
 use lines::{FileLines, LineRules};
 use listings::Listings;
 use logfile::Encoding;
-use logfile::content::{Content, detect};
+use logfile::content::{Content, detect_with_encoding};
 use position::FileId;
 use reader::{Chunk, FileReader, ReadBuffer};
 use records::FileRecords;
@@ -238,10 +238,7 @@ impl FileFollower {
     pub fn new(config: &LogSourceConfig, times: FileTimes, job: Arc<Job>) -> Result<Self> {
         let targets = Targets::new(config)?;
         let config = targets.config();
-        let encoding = match config.encoding.as_str() {
-            "" => None,
-            name => Some(name.parse()?),
-        };
+        let encoding = targets.encoding();
         let mut known = KnownPositions::default();
         for (key, text) in job.positions("file") {
             let id = key.split(KEY_SEPARATOR).next().and_then(FileId::parse);
@@ -361,14 +358,22 @@ impl FileFollower {
             };
         }
         let is_new = |log: &Log| log.current.as_ref().is_some_and(|current| current.is_new);
-        let is_plain = log.current.as_ref().is_some_and(|current| !current.reader.is_compressed());
-        if is_plain && is_new(log) && !is_text(&text) {
-            // The file was empty when it was found, and has turned out not to be text. The next search skips
-            // it.
-            log.current = None;
-            return Ok(false);
-        }
-        if is_new(log) {
+        if let Some(current) = &log.current
+            && current.is_new
+        {
+            let start = &text[..text.len().min(START_BYTES)];
+            let content = detect_with_encoding(start, self.encoding);
+            let is_compressed = current.reader.is_compressed();
+            if is_compressed && content == Content::Unreadable {
+                // A search does not look into archives, so it cannot report this one.
+                return Err(io::Error::other(format!("it is {}", survey::Reason::Unreadable.text())));
+            }
+            if !is_compressed && content != Content::Text {
+                // The file was empty when it was found, and has turned out not to be text. The next search
+                // skips it.
+                log.current = None;
+                return Ok(false);
+            }
             configuration::check(&self.targets, path, &text)?;
         }
         // The text of the current file has been read above, so all older lines are in the rotated files by now. They are sent
@@ -685,11 +690,6 @@ impl FileFollower {
 /// Key of a position in the outbox.
 fn position_key(job: &Job, id: FileId, path: &Path) -> String {
     job.key("file", &format!("{id}{KEY_SEPARATOR}{}", path.display()))
-}
-
-/// Whether a file that begins with `start` is plain text.
-fn is_text(start: &[u8]) -> bool {
-    detect(&start[..start.len().min(START_BYTES)]) == Content::Text
 }
 
 /// Whether the file `id` is still at `path`.

@@ -19,9 +19,6 @@ struct Files {
 
 pub(super) fn source(job: &LogSourceConfig, agent: &AgentConfig) -> Result<JobSource> {
     let targets = Targets::new(job)?;
-    if !job.encoding.is_empty() {
-        job.encoding.parse::<logfile::Encoding>()?;
-    }
     if targets.config().static_configs.is_empty()
         && job.file_sd_configs.is_empty()
         && job.kubernetes_sd_configs.is_empty()

@@ -1,15 +1,12 @@
 use super::*;
 
 #[test]
-fn utf16_is_recognised_with_and_without_a_mark() {
-    let utf16 = |text: &str| text.encode_utf16().flat_map(u16::to_le_bytes).collect::<Vec<u8>>();
-    let name = |bytes: &[u8]| of_start(bytes).map(Encoding::name);
-    assert_eq!(name(&utf16("\u{feff}Größe\n")), Some("UTF-16LE"));
-    assert_eq!(name(&utf16("INFO Größe\n")), Some("UTF-16LE"));
-    let big: Vec<u8> = "INFO x".encode_utf16().flat_map(u16::to_be_bytes).collect();
-    assert_eq!(name(&big), Some("UTF-16BE"));
+fn only_a_mark_names_the_encoding() {
+    let name = |bytes: &[u8]| Encoding::of_mark(bytes).map(Encoding::name);
+    assert_eq!(name(b"\xff\xfex\0"), Some("UTF-16LE"));
+    assert_eq!(name(b"\xfe\xff\0x"), Some("UTF-16BE"));
     assert_eq!(name(b"\xef\xbb\xbfx"), Some("UTF-8"));
-    assert_eq!(name("INFO Größe\n".as_bytes()), None);
+    assert_eq!(name(b"I\0N\0F\0O\0"), None);
     assert_eq!(name(b""), None);
 }
 
@@ -27,7 +24,7 @@ fn legacy_encodings_are_guessed() {
 fn a_reader_converts_in_small_steps() {
     let text = "Grüße 日本語 🦀\r\n".repeat(20_000);
     let utf16: Vec<u8> = text.encode_utf16().flat_map(u16::to_le_bytes).collect();
-    let mut reader = DecodingReader::new(utf16.as_slice(), "utf-16le".parse().unwrap());
+    let mut reader = Encoding(UTF_16LE).reader(utf16.as_slice());
     let mut read = Vec::new();
     reader.read_to_end(&mut read).unwrap();
     assert!(read == text.as_bytes());

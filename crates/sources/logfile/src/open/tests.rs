@@ -127,3 +127,34 @@ fn marks_are_removed_and_utf16_is_converted() {
     assert_eq!(read(&utf16).0[0].1, "Größe\nfertig\n");
     assert_eq!(read("\u{feff}Größe\n".as_bytes()).0[0].1, "Größe\n");
 }
+
+/// The lines of `data`, and what was skipped.
+fn read_as(data: &[u8], encoding: Option<&str>) -> (Vec<String>, Vec<SkippedText>) {
+    let encoding = encoding.map(|name| name.parse().unwrap());
+    let mut lines = Vec::new();
+    let skipped = open_stream("file", encoding, data, &mut |mut text| {
+        while let Some(line) = text.lines.next_line()? {
+            lines.push(String::from_utf8(line.to_vec()).unwrap());
+        }
+        Ok(())
+    })
+    .unwrap();
+    (lines, skipped)
+}
+
+#[test]
+fn utf16_without_a_mark_needs_the_option() {
+    let utf16: Vec<u8> = "Größe\r\nfertig\r\n".encode_utf16().flat_map(u16::to_le_bytes).collect();
+    let (lines, skipped) = read_as(&utf16, None);
+    assert!(lines.is_empty(), "{lines:?}");
+    assert!(skipped[0].reason.contains("--encoding"), "{skipped:?}");
+    assert_eq!(read_as(&utf16, Some("utf-16le")).0, ["Größe", "fertig"]);
+}
+
+#[test]
+fn a_mark_overrides_the_option() {
+    let big_endian: Vec<u8> = "\u{feff}Größe\n".encode_utf16().flat_map(u16::to_be_bytes).collect();
+    assert_eq!(read_as(&big_endian, Some("utf-16")).0, ["Größe"]);
+    assert_eq!(read_as("\u{feff}Größe\n".as_bytes(), Some("latin1")).0, ["Größe"]);
+    assert_eq!(read_as(b"Gr\xf6\xdfe\n", Some("latin1")).0, ["Größe"]);
+}

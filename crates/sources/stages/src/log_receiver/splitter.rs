@@ -110,7 +110,7 @@ impl Splitter {
     ) -> (Vec<Token>, usize) {
         let encoding = encoding.filter(|encoding| !encoding.is_utf8());
         // Hold back an incomplete UTF-16 code unit, or all later text would be misread.
-        let input = if encoding.is_some_and(is_utf16) { &input[..input.len() & !1] } else { input };
+        let input = if encoding.is_some_and(Encoding::is_utf16) { &input[..input.len() & !1] } else { input };
         let decoded = encoding.map(|encoding| encoding.decode(input));
         let mut text = decoded.as_ref().map_or(input, |text| text.as_bytes());
         let (mut tokens, mut start) = (Vec::new(), 0);
@@ -205,13 +205,9 @@ fn is_continuation(byte: u8) -> bool {
     byte & 0xc0 == 0x80
 }
 
-fn is_utf16(encoding: Encoding) -> bool {
-    encoding.name().starts_with("UTF-16")
-}
-
 /// Returns how many bytes at the start of `input` were decoded to `text`.
 fn encoded_length(text: &[u8], input: &[u8], encoding: Encoding) -> usize {
-    if is_utf16(encoding) {
+    if encoding.is_utf16() {
         // A character that takes four bytes in UTF-8 is a surrogate pair in UTF-16. Every other one takes two
         // bytes.
         let characters = text.iter().filter(|byte| !is_continuation(**byte));

@@ -34,7 +34,7 @@ pub const ROWS: &[Difference] = &[
         ALLOY_AND_COLLECTOR,
         "filelog",
         "Two files with the same first bytes are both read. A truncated file is read from its start, also with `on_truncate: ignore`. \
-         Binary files are not read. Byte order marks and leading zero bytes are removed, and UTF-16 is detected without `encoding`.",
+         Binary files are not read. Byte order marks and leading zero bytes are removed, and a byte order mark overrides `encoding`.",
     )
     .minor(),
     Difference::new(

@@ -7,7 +7,6 @@
 use super::decoder::LineDecoder;
 use super::position::{FileId, FilePosition, HEAD_BYTES, TAIL_BYTES, modified_ns, unix_ns};
 use logfile::Encoding;
-use logfile::encoding;
 use std::fs::{File, Metadata};
 use std::io::{self, Read};
 use std::os::unix::fs::{FileExt as _, MetadataExt as _};
@@ -18,6 +17,8 @@ use std::time::Duration;
 pub const READ_BYTES: usize = 256 << 10;
 /// Maximum number of bytes that are read at once to find where a line or a log record ends.
 const WINDOW_BYTES_MAX: usize = 64 << 20;
+/// Size of the longest byte order mark, that of UTF-8.
+const MARK_BYTES_MAX: usize = 3;
 
 /// Buffer that the readers of all files share.
 #[derive(Debug)]
@@ -69,14 +70,14 @@ pub enum Chunk {
 }
 
 impl FileReader {
-    /// Reads `file` from `offset` on. `encoding` replaces detection.
+    /// Reads `file` from `offset` on. `encoding` applies unless the file has a byte order mark.
     ///
     /// # Errors
     /// Errors of the file.
     pub fn plain(file: File, offset: u64, encoding: Option<Encoding>) -> io::Result<Self> {
-        let mut start = [0; 512];
+        let mut start = [0; MARK_BYTES_MAX];
         let length = file.read_at(&mut start, 0)?;
-        let encoding = encoding.or_else(|| encoding::of_start(&start[..length]));
+        let encoding = Encoding::of_mark(&start[..length]).or(encoding);
         let modified_ns = modified_ns(&file);
         let mut reader = Self {
             input: Input::Plain(file),
@@ -109,6 +110,7 @@ impl FileReader {
         let mut tail = head.clone();
         text.by_ref().take(tail_bytes).read_to_end(&mut tail)?;
         tail.drain(..tail.len().saturating_sub(TAIL_BYTES));
+        let encoding = Encoding::of_mark(&head).or(encoding);
         let input = Input::Compressed { path: path.to_owned(), text, rest: Vec::new(), is_at_end: false };
         Ok(Self {
             input,
@@ -259,6 +261,18 @@ impl FileReader {
     /// # Errors
     /// Errors of the file.
     pub fn read(&mut self, buffer: &mut ReadBuffer) -> io::Result<Chunk> {
+        let chunk = self.read_chunk(buffer)?;
+        // The mark may be new: the file was empty or compressed when it was opened, or it was overwritten since.
+        if self.offset == 0
+            && let Chunk::Text(text) = &chunk
+            && let Some(encoding) = Encoding::of_mark(text)
+        {
+            self.decoder = LineDecoder::new(Some(encoding));
+        }
+        Ok(chunk)
+    }
+
+    fn read_chunk(&mut self, buffer: &mut ReadBuffer) -> io::Result<Chunk> {
         match &mut self.input {
             Input::Plain(file) => {
                 let known = self.tail.len();

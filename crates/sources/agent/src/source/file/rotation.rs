@@ -16,6 +16,7 @@ use super::names::{customary_order, doubtful_scheme, is_original_of, is_packed, 
 use super::position::{FileId, FilePosition, HEAD_BYTES, TAIL_BYTES, created_ns, modified_ns, unix_ns};
 use super::reader::FileReader;
 use logfile::Encoding;
+use logfile::content::{Content, detect};
 use serde::{Deserialize, Serialize};
 use std::cell::{LazyCell, OnceCell};
 use std::collections::HashSet;
@@ -520,13 +521,17 @@ fn siblings(listings: &Listings, path: &Path, has_history: bool) -> Vec<Sibling>
     siblings
 }
 
+/// Whether `sibling` can be text in some encoding, rather than an archive.
+fn may_be_text(sibling: &Sibling) -> bool {
+    matches!(detect(sibling.head()), Content::Text | Content::Unreadable)
+}
+
 /// Removes archives whose original still exists, because they are still being written.
 fn without_copies(mut siblings: Vec<Sibling>) -> Vec<Sibling> {
     let is_temporary =
         |sibling: &Sibling| sibling.path.extension().is_some_and(|extension| extension == "tmp");
     // Logback gives a temporary name to the original, and the kubelet to the archive.
-    siblings
-        .retain(|sibling| !is_temporary(sibling) || (sibling.length > 0 && super::is_text(sibling.head())));
+    siblings.retain(|sibling| !is_temporary(sibling) || (sibling.length > 0 && may_be_text(sibling)));
     let mut originals: HashSet<PathBuf> = siblings.iter().map(|sibling| sibling.path.clone()).collect();
     for original in siblings.iter().filter(|sibling| is_temporary(sibling)) {
         let is_copy = |other: &&Sibling| {

@@ -2,10 +2,11 @@
 
 use super::missing::{ChangedLogs, MissingLogs};
 use super::position::FileId;
+use super::survey::Reason;
 use super::targets::{RemovedFile, Survey, Targets};
 use super::unread::{LeftOutFiles, SeenFile};
 use super::{FileFollower, Log};
-use std::collections::HashSet;
+use std::collections::{BTreeMap, HashSet};
 use std::io;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -14,6 +15,23 @@ use std::time::Duration;
 const REMOVED_LABELS_WAIT: Duration = Duration::from_secs(5);
 
 impl FileFollower {
+    /// Warns of the unreadable ones among `left_out` that the previous search did not find.
+    fn warn_of_unreadable(&self, left_out: &BTreeMap<PathBuf, SeenFile>) {
+        let mut new_paths = Vec::new();
+        for (path, file) in left_out {
+            let previous_reason = self.left_out.files.get(path).map(|previous| previous.reason);
+            if file.reason == Reason::Unreadable && previous_reason != Some(Reason::Unreadable) {
+                new_paths.push(path);
+            }
+        }
+        if let Some((first, others)) = new_paths.split_first() {
+            tracing::warn!(
+                job = %self.job.name, file = %first.display(), other_files = others.len(),
+                "a file is not read, because it is {}", Reason::Unreadable.text()
+            );
+        }
+    }
+
     /// Adds logs that are new, and forgets logs whose files are gone. Returns the missing logs that no target names any more.
     pub(super) fn search(&mut self) -> MissingLogs {
         self.schedule.note_search();
@@ -25,6 +43,7 @@ impl FileFollower {
         let mut files = left_out.into_iter().filter_map(seen).collect();
         self.numbered = numbered;
         self.sort_numbered(&mut found, &mut files);
+        self.warn_of_unreadable(&files);
         self.left_out = LeftOutFiles { files, is_stale: true };
         self.watch_found(&found);
         for (path, labels) in &found {

@@ -4,7 +4,8 @@
 use super::names::{has_rotated_ending, is_packed};
 use super::targets::{DEPTH_MAX, FILES_MAX};
 use crate::outbox::is_disk_buffer;
-use logfile::content::{Content, detect};
+use logfile::Encoding;
+use logfile::content::{Content, detect_with_encoding};
 use std::fs::{self, File};
 use std::io::{self, Read as _};
 use std::path::{Path, PathBuf};
@@ -22,6 +23,7 @@ pub enum Reason {
     Hidden,
     TooDeep,
     NoText,
+    Unreadable,
     Compressed,
     Rotated,
     Excluded,
@@ -38,6 +40,10 @@ impl Reason {
             Self::Hidden => "hidden; name it in a pattern to read it",
             Self::TooDeep => "more than 8 folders deep; name it in a pattern to read it",
             Self::NoText => "not a text log",
+            Self::Unreadable => {
+                "a binary file, or UTF-16 without a byte order mark, which needs `encoding: utf-16le` or \
+                 `utf-16be` in the job"
+            }
             Self::Compressed => "compressed; if its lines are missing, send it with `trefoil load`",
             Self::Rotated => "named like a rotated file; it is read when it grows",
             Self::DiskBuffer => "the disk buffer of an agent",
@@ -59,7 +65,12 @@ pub enum Verdict {
 }
 
 /// Adds all files below a folder.
-pub fn survey_folder(folder: &Path, depth: usize, files: &mut Vec<(PathBuf, Verdict)>) {
+pub fn survey_folder(
+    folder: &Path,
+    depth: usize,
+    encoding: Option<Encoding>,
+    files: &mut Vec<(PathBuf, Verdict)>,
+) {
     let entries = fs::read_dir(folder);
     // An unreadable folder counts as a log, so that the user is warned.
     if entries.as_ref().is_err_and(|error| error.kind() == io::ErrorKind::PermissionDenied) {
@@ -79,7 +90,7 @@ pub fn survey_folder(folder: &Path, depth: usize, files: &mut Vec<(PathBuf, Verd
         } else if metadata.is_dir() && is_disk_buffer(&path) {
             Verdict::LeftOut(Reason::DiskBuffer)
         } else if metadata.is_dir() && depth < DEPTH_MAX {
-            survey_folder(&path, depth + 1, files);
+            survey_folder(&path, depth + 1, encoding, files);
             continue;
         } else if metadata.is_dir() {
             Verdict::LeftOut(Reason::TooDeep)
@@ -88,7 +99,7 @@ pub fn survey_folder(folder: &Path, depth: usize, files: &mut Vec<(PathBuf, Verd
         } else if is_packed(&path) {
             Verdict::LeftOut(Reason::Compressed)
         } else {
-            match verdict_by_content(&path, || false) {
+            match verdict_by_content(&path, encoding, || false) {
                 Some(Verdict::Log) if has_rotated_ending(&path) => Verdict::Numbered,
                 Some(verdict) => verdict,
                 None => continue,
@@ -101,12 +112,17 @@ pub fn survey_folder(folder: &Path, depth: usize, files: &mut Vec<(PathBuf, Verd
 /// Classifies a file by its first bytes; `None` if it is gone. `unpacks` says whether a compressed file
 /// counts as a log; most are rotated logs that were already followed. An unreadable file counts as a log, so
 /// that the user is warned.
-pub fn verdict_by_content(path: &Path, unpacks: impl FnOnce() -> bool) -> Option<Verdict> {
+pub fn verdict_by_content(
+    path: &Path,
+    encoding: Option<Encoding>,
+    unpacks: impl FnOnce() -> bool,
+) -> Option<Verdict> {
     // A program may have just created the archive, and not written its first bytes.
     let is_new_archive = || is_packed(path) && fs::metadata(path).is_ok_and(|metadata| metadata.len() == 0);
-    Some(match content_of(path) {
+    Some(match content_of(path, encoding) {
         Ok(Content::Text) if !is_new_archive() => Verdict::Log,
         Ok(Content::Binary(_)) => Verdict::LeftOut(Reason::NoText),
+        Ok(Content::Unreadable) => Verdict::LeftOut(Reason::Unreadable),
         Ok(Content::Text | Content::Zip | Content::Tar) => Verdict::LeftOut(Reason::Compressed),
         Ok(_) if unpacks() => Verdict::Log,
         Ok(_) => Verdict::LeftOut(Reason::Compressed),
@@ -115,8 +131,8 @@ pub fn verdict_by_content(path: &Path, unpacks: impl FnOnce() -> bool) -> Option
     })
 }
 
-pub fn content_of(path: &Path) -> io::Result<Content> {
+pub fn content_of(path: &Path, encoding: Option<Encoding>) -> io::Result<Content> {
     let mut start = Vec::new();
     File::open(path)?.take(512).read_to_end(&mut start)?;
-    Ok(detect(&start))
+    Ok(detect_with_encoding(&start, encoding))
 }

@@ -16,6 +16,7 @@ use crate::stage::log_receiver::{Filelog, Input};
 use agent_config::{LogSourceConfig, StaticLogsConfig};
 use base::{Error, Result};
 use config::yaml;
+use logfile::Encoding;
 use model::{Labels, LabelsBuilder};
 use parking_lot::Mutex;
 use relabel::Relabeling;
@@ -44,6 +45,7 @@ pub struct Targets {
     relabelings: Vec<Relabeling>,
     file_relabelings: Vec<Relabeling>,
     filelog: Option<Box<Filelog>>,
+    encoding: Option<Encoding>,
     /// Files that are left out for all targets.
     exclude: Vec<glob::Pattern>,
     pods: Vec<Pods>,
@@ -85,7 +87,7 @@ impl Targets {
     /// Reads the settings of a job.
     ///
     /// # Errors
-    /// `base::ErrorKind::Invalid` for an invalid relabelling rule or pattern, or a target without a path.
+    /// `base::ErrorKind::Invalid` for an invalid relabelling rule, pattern or encoding, or a target without a path.
     pub fn new(config: &LogSourceConfig) -> Result<Self> {
         let (job_name, mut exclude) = (config.job_name.clone(), Vec::new());
         let filelog = if let Some(Input::Files(filelog)) = Input::of(config)? { Some(filelog) } else { None };
@@ -110,6 +112,10 @@ impl Targets {
         for list in config.file_sd_configs.iter().flat_map(|list| &list.files) {
             patterns("file_sd_configs.files", list)?;
         }
+        let encoding = match config.encoding.as_str() {
+            "" => None,
+            name => Some(name.parse()?),
+        };
         Ok(Self {
             config: LogSourceConfig { job_name, ..config.clone() },
             file_relabelings: Relabeling::parse_all(&config.file_relabel_configs)?,
@@ -124,12 +130,18 @@ impl Targets {
             overlap_warning: Once::new(),
             exclude,
             filelog,
+            encoding,
         })
     }
 
     /// Returns the settings of the job, which may have been derived from its receiver.
     pub fn config(&self) -> &LogSourceConfig {
         &self.config
+    }
+
+    /// The encoding that the job sets for its files.
+    pub fn encoding(&self) -> Option<Encoding> {
+        self.encoding
     }
 
     /// The receiver of the job, if it reads files.
@@ -350,6 +362,8 @@ impl Targets {
         };
         let age_max = self.config.ignore_older_than.duration();
         match verdict {
+            // The agent warns of unreadable files, unless the user has excluded them.
+            Verdict::LeftOut(Reason::Unreadable) if relabel(path).is_none() => Err(Reason::Excluded),
             Verdict::LeftOut(reason) => Err(reason),
             // The rotated files of an excluded log contain its text, so they are excluded too.
             Verdict::Numbered if relabel(&path.with_extension("")).is_none() => Err(Reason::Excluded),
@@ -429,7 +443,7 @@ impl Targets {
         let mut files = Vec::new();
         let path = Path::new(pattern);
         if path.is_dir() {
-            survey_folder(path, 0, &mut files);
+            survey_folder(path, 0, self.encoding, &mut files);
             return files;
         }
         let has_ordering = self.filelog().is_some_and(|filelog| filelog.ordering.is_some());
@@ -447,7 +461,7 @@ impl Targets {
             let verdict = if path.parent().is_some_and(&mut is_in_buffer) {
                 Some(Verdict::LeftOut(Reason::DiskBuffer))
             } else if path.is_file() {
-                verdict_by_content(&path, unpacks)
+                verdict_by_content(&path, self.encoding, unpacks)
             } else {
                 // A dangling link counts, so that the user is warned, unless it could displace a file in an ordering.
                 (!has_ordering && path.is_symlink() && !path.exists()).then_some(Verdict::Log)

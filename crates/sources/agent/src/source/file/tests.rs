@@ -440,6 +440,31 @@ async fn encodings_and_long_lines_are_read() {
     logs.stop().await;
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn utf16_without_a_mark_is_read_only_with_the_setting() {
+    let mut logs = Logs::new();
+    logs.append("a.log", "grün\r\nrot\r\n".encode_utf16().flat_map(u16::to_le_bytes).collect::<Vec<u8>>());
+    logs.start("*.log");
+    let deadline = Instant::now() + WAIT;
+    while logs.context.sources.unread().is_empty() {
+        assert!(Instant::now() < deadline, "the status lists no unread file");
+        tokio::time::sleep(Duration::from_millis(5)).await;
+    }
+    assert!(logs.context.sources.unread()["test"].files[0].reason.contains("`encoding: utf-16le`"));
+    logs.stop().await;
+    assert!(logs.rows_so_far().is_empty());
+    let groups = serde_json::json!([{"labels": {"__path__": logs.path("*.log")}}]);
+    logs.start_job(serde_json::json!({"static_configs": groups, "encoding": "utf-16le"}));
+    assert_eq!(logs.lines(2).await, ["grün", "rot"]);
+    logs.stop().await;
+}
+
+#[test]
+fn a_mark_counts_in_a_file_that_was_opened_empty() {
+    // The line break of UTF-16BE is a zero and the byte that `decoded` appends.
+    assert_eq!(decoded(&[b"\xfe\xff\0o\0k\0"], None), ["ok"]);
+}
+
 /// Reads a file that grows by one of `lines` at a time.
 fn decoded(lines: &[&[u8]], encoding: Option<Encoding>) -> Vec<String> {
     let mut file = tempfile::tempfile().unwrap();

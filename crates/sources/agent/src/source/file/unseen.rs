@@ -65,7 +65,7 @@ impl FileFollower {
             if (modified_ns < self.horizon_of(&log, true).since_ns && !needs_mark)
                 || (followed.contains(&file) && !is_numbered(&file))
                 || logs_around(&file).iter().any(is_log)
-                || !(is_packed(&file) || matches!(content_of(&file), Ok(Content::Text)))
+                || !(is_packed(&file) || matches!(content_of(&file, self.encoding), Ok(Content::Text)))
             {
                 continue;
             }
