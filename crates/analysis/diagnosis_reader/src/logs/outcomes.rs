@@ -3,6 +3,7 @@
 use super::access::{Certainty, Unit};
 use super::estimate::{self, SampledRequest};
 use super::levels::Reads;
+use super::records::Record;
 use super::sample::Lines;
 use super::{counts, streams_of};
 use crate::context::Context;
@@ -12,47 +13,70 @@ use diagnosis::observations::{Level, Name, Requests};
 use std::collections::BTreeSet;
 
 /// Fraction of a diagnosis' limits on parsed lines that applies here, because this read repeats every minute.
-const SHARE: f64 = 0.25;
+const LINE_LIMIT_SHARE: f64 = 0.25;
 
-/// The requests of all services but the `known` ones.
+/// Returns the requests that each service has logged, except for the `skipped_services`.
 pub async fn read(
     context: &Context<'_>,
     inventory: &Inventory,
-    known: &BTreeSet<Name>,
+    skipped_services: &BTreeSet<Name>,
 ) -> Result<Vec<Requests>> {
     let streams = streams_of(inventory);
-    let Some(mut counter) = Box::pin(counts::read(context, &streams)).await? else { return Ok(Vec::new()) };
-    counter.counts.retain(|name, _| !known.contains(name));
-    let services = BTreeSet::from_iter(counter.counts.keys().cloned());
-    let reads = Reads { context, streams: &streams, counts: &counter.counts, share: SHARE };
-    let (mut levels, mut failures) = (Box::pin(reads.requests_of_all_levels()).await?, Vec::new());
-    for sample in levels.iter_mut().filter(|lines| lines.level == Level::Info) {
-        Box::pin(reads.failures(sample, &services, &mut failures)).await?;
+    let Some(counter) = Box::pin(counts::read(context, &streams)).await? else {
+        return Ok(Vec::new());
+    };
+    let mut line_counts = counter.counts;
+    line_counts.retain(|service, _| !skipped_services.contains(service));
+    let services: BTreeSet<Name> = line_counts.keys().cloned().collect();
+
+    let reads = Reads { context, streams: &streams, counts: &line_counts, share: LINE_LIMIT_SHARE };
+    let mut samples = Box::pin(reads.requests_of_all_levels()).await?;
+    // A sample of the info lines can miss rare failures, so those are read by a scan of their own.
+    let mut failure_samples = Vec::new();
+    for sample in &mut samples {
+        if sample.level == Level::Info {
+            Box::pin(reads.failures(sample, &services, &mut failure_samples)).await?;
+        }
     }
-    levels.extend(failures);
+    samples.extend(failure_samples);
+
     let steps = context.grid.steps;
-    context
-        .reader
-        .pool
-        .run(move || services.iter().map(|name| of_service(name, &levels, steps)).collect())
-        .await
+    let estimate_all =
+        move || services.iter().map(|service| estimate_requests(service, &samples, steps)).collect();
+    context.reader.pool.run(estimate_all).await
 }
 
-fn of_service(name: &Name, levels: &[Lines], steps: usize) -> Requests {
-    let mut all = Vec::new();
-    for (level, lines) in levels.iter().filter_map(|lines| Some((lines.level, lines.services.get(name)?))) {
-        all.extend(lines.requests.all.iter().map(|record| {
-            let seconds = match record.layout.unit {
-                Unit::PerSecond(count) => record.duration.map(|value| value / f64::from(count)),
-                Unit::Written => record.duration,
-                Unit::Unknown => None,
-            };
-            SampledRequest { record, level, lines, seconds: seconds.filter(|_| !lines.has_only_failures) }
-        }));
+/// Estimates all requests of `service` in each of the `steps` from those in the `samples`.
+fn estimate_requests(service: &Name, samples: &[Lines], steps: usize) -> Requests {
+    let mut requests = sampled_requests(service, samples);
+    // A gateway logs only the requests that it forwards, so these count if the service has logged none that
+    // it served. Lines of any other certainty may not be requests at all.
+    let has_served_requests = requests.iter().any(|request| request.record.certainty == Certainty::Request);
+    let counted_certainty = if has_served_requests { Certainty::Request } else { Certainty::Outbound };
+    requests.retain(|request| request.record.certainty == counted_certainty);
+    Requests { service: service.clone(), ..estimate::series(&requests, steps) }
+}
+
+/// Collects the requests of `service` from all `samples`.
+fn sampled_requests<'a>(service: &Name, samples: &'a [Lines]) -> Vec<SampledRequest<'a>> {
+    let mut requests = Vec::new();
+    for sample in samples {
+        let Some(lines) = sample.services.get(service) else { continue };
+        for record in &lines.requests.all {
+            // The durations of failures alone would distort the mean of all requests.
+            let seconds = if lines.has_only_failures { None } else { duration_seconds(record) };
+            requests.push(SampledRequest { record, level: sample.level, lines, seconds });
+        }
     }
-    // Falls back to forwarded requests, because a gateway logs no others. The less certain kinds of lines may
-    // not be requests at all.
-    let has_own = all.iter().any(|one| one.record.certainty == Certainty::Request);
-    all.retain(|one| one.record.certainty == if has_own { Certainty::Request } else { Certainty::Outbound });
-    Requests { service: name.clone(), ..estimate::series(&all, steps) }
+    requests
+}
+
+/// Returns `None` if the line has no duration, or its unit is unknown.
+fn duration_seconds(record: &Record) -> Option<f64> {
+    let duration = record.duration?;
+    match record.layout.unit {
+        Unit::PerSecond(units_per_second) => Some(duration / f64::from(units_per_second)),
+        Unit::Written => Some(duration),
+        Unit::Unknown => None,
+    }
 }
