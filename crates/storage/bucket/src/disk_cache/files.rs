@@ -113,23 +113,23 @@ impl CacheFiles {
         self.index.peek(&key).map_or(0, |entry| entry.mask)
     }
 
-    /// Opens the file of a cached page. A file of an older version is converted, and a damaged one is removed.
+    /// Opens the file of a cached page. A file that is damaged or has another version is removed.
     pub fn open_page(&self, key: PageKey) -> Option<(File, Header)> {
-        let open = || {
-            self.index.get(&key)?;
-            let (file, header) = self.read_header(key).inspect_err(|e| self.warn("read from", e)).ok()?;
-            Some((file, header.filter(|header| header.key == key)?))
-        };
-        // Writing no new chunks rewrites the file in the current version, or removes it if it cannot be
-        // decoded.
-        open().or_else(|| {
-            self.write(key, 0, &[]);
-            open()
-        })
+        let reading = self.lock(key).read();
+        self.index.get(&key)?;
+        let opened = self.read_header(key);
+        drop(reading);
+        match opened {
+            Ok((file, Some(header))) if header.key == key => return Some((file, header)),
+            Ok(_) => {}
+            Err(e) => self.warn("read from", &e),
+        }
+        self.remove(key);
+        None
     }
 
+    /// Opens the file of `key`. The caller holds its lock.
     fn read_header(&self, key: PageKey) -> io::Result<(File, Option<Header>)> {
-        let _reading = self.lock(key).read();
         let (mut file, mut header) = (File::open(self.path(key))?, [0; HEADER_BYTES]);
         let length = file.read(&mut header)?;
         Ok((file, header.get(..length).and_then(Header::decode)))
@@ -233,9 +233,9 @@ impl CacheFiles {
         };
         files.sort_unstable();
         for (_, key, length) in &files {
-            // Only a file shorter than a page can lack chunks. A version 1 file always holds a whole page.
-            let header = (*length < PAGE_BYTES as u32).then(|| self.read_header(*key).ok()?.1).flatten();
             let _writing = self.lock(*key).write();
+            // Only a file shorter than a page can lack chunks.
+            let header = (*length < PAGE_BYTES as u32).then(|| self.read_header(*key).ok()?.1).flatten();
             self.add(*key, Entry { length: *length, mask: header.map_or(u64::MAX, |header| header.mask) });
         }
         tracing::debug!(files = files.len(), directory = %self.directory.display(), "loaded the disk cache");

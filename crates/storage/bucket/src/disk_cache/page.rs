@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::ops::Range;
-use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
+use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 /// Size of a page. The last page of an object may be shorter. A request takes about as long as the transfer of this many bytes.
 pub const PAGE_BYTES: usize = 256 << 10;
@@ -68,10 +68,15 @@ pub struct Header {
 impl Header {
     /// Decodes the beginning of `file`. `None` unless it has the current version.
     pub fn decode(file: &[u8]) -> Option<Self> {
-        let (version, length, key, rest) = decode_prefix(file)?;
+        let rest = file.strip_prefix(&MAGIC)?;
+        let rest = rest.strip_prefix(&VERSION.to_le_bytes())?;
+        let (length, rest) = rest.split_first_chunk()?;
+        let (object, rest) = rest.split_first_chunk()?;
+        let (page, rest) = rest.split_first_chunk()?;
+        let length = u32::from_le_bytes(*length) as usize;
+        let key = PageKey { object: u128::from_le_bytes(*object), page: u32::from_le_bytes(*page) };
         let mask = u64::from_le_bytes(*rest.first_chunk()?);
-        let is_valid =
-            version == VERSION && mask != 0 && length.div_ceil(CHUNK_BYTES) == mask.count_ones() as usize;
+        let is_valid = mask != 0 && length.div_ceil(CHUNK_BYTES) == mask.count_ones() as usize;
         is_valid.then_some(Self { key, mask, length })
     }
 
@@ -121,36 +126,14 @@ pub fn encode(key: PageKey, chunks: &Chunks<'_>) -> Vec<u8> {
     file
 }
 
-/// Decodes a whole file of any version. `None` when the file is damaged.
+/// Decodes a whole file. `None` when it is damaged or has another version.
 pub fn decode(file: &[u8]) -> Option<(PageKey, Chunks<'_>)> {
-    let Some(header) = Header::decode(file) else { return decode_version_1(file) };
+    let header = Header::decode(file)?;
     let stored = file.get(HEADER_BYTES..).filter(|_| file.len() == header.file_bytes())?;
     let numbers = (0..u64::BITS as usize).filter(|number| header.mask >> number & 1 == 1);
     let chunks = numbers.zip(stored.chunks(STORED_CHUNK_BYTES));
     let chunks = chunks.map(|(number, stored)| Some((number, verify(header.key, number, stored)?)));
     Some((header.key, chunks.collect::<Option<_>>()?))
-}
-
-/// A file of version 1 has a whole page and one checksum.
-fn decode_version_1(file: &[u8]) -> Option<(PageKey, Chunks<'_>)> {
-    let (body, checksum) = file.split_last_chunk::<CHECKSUM_BYTES>()?;
-    let (version, length, key, rest) = decode_prefix(body)?;
-    let (_zero, payload) = rest.split_first_chunk::<4>()?;
-    let is_valid = version == 1
-        && length == payload.len()
-        && (1..=PAGE_BYTES).contains(&length)
-        && xxh3_64(body) == u64::from_le_bytes(*checksum);
-    is_valid.then(|| (key, divide(0, payload)))
-}
-
-/// Decodes the version, length and key with which every file version begins, and returns them with the remaining bytes.
-fn decode_prefix(file: &[u8]) -> Option<(u32, usize, PageKey, &[u8])> {
-    let (version, rest) = file.strip_prefix(&MAGIC)?.split_first_chunk()?;
-    let (length, rest) = rest.split_first_chunk()?;
-    let (object, rest) = rest.split_first_chunk()?;
-    let (page, rest) = rest.split_first_chunk()?;
-    let key = PageKey { object: u128::from_le_bytes(*object), page: u32::from_le_bytes(*page) };
-    Some((u32::from_le_bytes(*version), u32::from_le_bytes(*length) as usize, key, rest))
 }
 
 /// Computes the checksum of a chunk. It is seeded with the object and offset, so that a misplaced chunk fails verification.

@@ -127,16 +127,20 @@ async fn small_reads_fetch_only_their_chunks() {
 }
 
 #[tokio::test]
-async fn files_of_version_1_are_read() {
+async fn a_file_of_another_version_is_replaced() {
     let dir = tempfile::tempdir().unwrap();
-    let (cache, golden) = (open_cache(dir.path(), 1 << 30), include_bytes!("page/golden/v1.page"));
-    let (key, chunks) = page::decode(golden).unwrap();
-    fs::create_dir(dir.path().join("00")).unwrap();
-    fs::write(dir.path().join(format!("00/{:032x}-{:08x}", key.object, key.page)), golden).unwrap();
+    let object = RemoteObject::new();
+    object.check(&open_cache(dir.path(), 1 << 30), &[0..PAGE]).await;
+    let path = files(dir.path()).remove(0);
+    let current = fs::read(&path).unwrap();
+    fs::write(&path, [&b"TREFPAGE\x01"[..], &current[9..]].concat()).unwrap();
+
+    let cache = open_cache(dir.path(), 1 << 30);
     cache.files.load_existing();
-    let (mut pieces, start) = (Pieces::new(), u64::from(key.page) * PAGE);
-    assert_eq!(cache.load(key.object, vec![start + 5..start + 10], &mut pieces).await.unwrap(), []);
-    assert_eq!(pieces[&(start + 5)], chunks[&0][5..10]);
+    object.take_counts();
+    object.check(&cache, &[5..10]).await;
+    assert_eq!(object.take_counts(), (1, PAGE));
+    assert!(fs::read(&path).unwrap() == current);
     assert_eq!(cache.metrics.cache_bytes.get(), bytes_on_disk(dir.path()) as f64);
 }
 

@@ -1,7 +1,6 @@
 use super::*;
 use proptest::prelude::*;
 
-const GOLDEN_V1: &[u8] = include_bytes!("golden/v1.page");
 const GOLDEN_V2: &[u8] = include_bytes!("golden/v2.page");
 
 const KEY: PageKey = PageKey { object: 0x0011_2233_4455_6677_8899_aabb_ccdd_eeff, page: 3 };
@@ -12,7 +11,6 @@ fn the_layout_is_the_documented_one() {
     let chunks = Chunks::from([(2, &[7; CHUNK_BYTES][..]), (5, TEXT)]);
     assert_eq!(encode(KEY, &chunks), GOLDEN_V2);
     assert_eq!(decode(GOLDEN_V2), Some((KEY, chunks)));
-    assert_eq!(decode(GOLDEN_V1), Some((KEY, divide(0, TEXT))));
 }
 
 proptest! {
@@ -33,14 +31,13 @@ proptest! {
 
     #[test]
     fn damaged_files_are_rejected(
-        golden in prop_oneof![Just(GOLDEN_V1), Just(GOLDEN_V2)],
         at in prop_oneof![0..HEADER_BYTES, 0..GOLDEN_V2.len()],
         bits in 1u8..,
     ) {
-        let (mut file, at) = (golden.to_vec(), at % golden.len());
+        let mut file = GOLDEN_V2.to_vec();
         file[at] ^= bits;
         prop_assert_eq!(decode(&file), None);
-        prop_assert_eq!(decode(&golden[..at]), None);
+        prop_assert_eq!(decode(&GOLDEN_V2[..at]), None);
     }
 
     #[test]
