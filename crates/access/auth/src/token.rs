@@ -181,18 +181,6 @@ impl Token {
         let permissions: Permissions = self.permissions.given().filter(is_useful).collect();
         (!permissions.is_empty()).then(|| Self { tenants, permissions, ..self.clone() })
     }
-
-    /// The oldest version of the stored format that can represent this token.
-    fn format_version(&self) -> u32 {
-        if !self.restriction.is_empty() || self.permissions.given().any(|given| given == Permission::Metrics)
-        {
-            return 3;
-        }
-        let is_known =
-            |permission| matches!(permission, Permission::Read | Permission::Write | Permission::Admin);
-        let is_plain = self.tenants.len() <= 1 && self.expires_ns.is_none();
-        if is_plain && self.permissions.given().all(is_known) { 1 } else { 2 }
-    }
 }
 
 fn check(

@@ -1,6 +1,5 @@
 //! Determines the owner and access policy of the rules, silences and acknowledgements that a request creates.
 
-use crate::context::Context;
 use crate::error::HttpResult;
 use crate::tenant::{Tenants, granted_in_namespace};
 use label_access::Policy;
@@ -41,17 +40,6 @@ pub fn with_hidden_fields(tenants: &Tenants, tenant: &Tenant, policy: Policy) ->
         }
         _ => Ok(policy),
     }
-}
-
-/// Returns `policy` for an object that the request stores.
-///
-/// # Errors
-/// 503 while the format version does not allow an object with a policy.
-pub fn storable_policy(context: &Context, policy: &Policy) -> HttpResult<Policy> {
-    if *policy != Policy::unrestricted() {
-        context.cluster().check_format(tenant_state::StoredFormat::Owners)?;
-    }
-    Ok(policy.clone())
 }
 
 /// The name of the signed-in person. For a service token it is the `claimed` name, because a program may act for people whom the server

@@ -7,8 +7,7 @@ use std::fs::File;
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
-/// Newest version of the file format. Later versions are rejected, because they might contain restrictions that this release does not know.
-/// A file is written in the oldest version that can represent its tokens, so that older releases can still read it.
+/// The version that is written. Later versions are rejected, because they might contain restrictions that this release does not know.
 const VERSION: u32 = 3;
 
 /// The file is world-readable, because the server may run as a different user than the operator who creates tokens. It only has hashes.
@@ -139,8 +138,7 @@ impl TokenFile {
         lock.lock().map_err(|e| self.failed("lock", e))?;
         let mut tokens = self.read()?;
         let result = change(&mut tokens)?;
-        let version = tokens.iter().map(Token::format_version).max().unwrap_or(1);
-        let content = serde_json::to_string_pretty(&Content { version, tokens })
+        let content = serde_json::to_string_pretty(&Content { version: VERSION, tokens })
             .map_err(|e| Error::bug("cannot write tokens as JSON").with_source(e))?;
         base::file::replace_file_with_mode(&self.path, format!("{content}\n").as_bytes(), FILE_MODE)?;
         Ok(result)

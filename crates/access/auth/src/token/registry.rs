@@ -310,8 +310,7 @@ impl TokenRegistry {
             self.warnings.set(&INVALID_FILE, "", !is_loaded);
             let has_changed = change.is_some();
             self.note_file(change).await;
-            // Sharing is retried periodically, because it fails during an outage of the bucket, and restricted tokens can only be
-            // shared once the format version allows them.
+            // Sharing is retried periodically, because it fails during an outage of the bucket.
             if has_changed || shared_at.elapsed() >= SHARE_RETRY_PAUSE {
                 shared_at = Instant::now();
                 let error = in_time(self.share_file()).await.err();
@@ -337,13 +336,7 @@ impl TokenRegistry {
     async fn share_file(&self) -> Result<()> {
         let Some(shared) = &self.shared else { return Ok(()) };
         let Some(disk) = shared.disk() else { return Ok(()) };
-        let share = |known: &KnownTokens| {
-            let mut edits = known.shared().share_file(known.file(), disk);
-            edits.retain(
-                |edit| !matches!(edit, Edit::Set(entry) if shared.check_format(&entry.token).is_err()),
-            );
-            Ok(edits)
-        };
+        let share = |known: &KnownTokens| Ok(known.shared().share_file(known.file(), disk));
         if self.check_current().is_ok() && !share(&self.known.read())?.is_empty() {
             self.change(&share).await?;
         }
@@ -461,7 +454,6 @@ impl TokenRegistry {
     /// Fails if another token has the same name, or the bucket is unavailable.
     pub fn add<'a>(&'a self, token: &'a Token) -> BoxFuture<'a, Result<()>> {
         Box::pin(async move {
-            self.shared()?.check_format(token)?;
             let entry = SharedToken { token: token.clone(), files: Vec::new(), revoked: false };
             let add = |known: &KnownTokens| {
                 if known.shared().with_hash(&token.sha256).next().is_some() {

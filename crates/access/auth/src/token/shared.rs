@@ -1,16 +1,16 @@
 //! Tokens that all nodes of a cluster know. They are stored in one document in the bucket (`docs/internals/format/document.md`).
 //!
 //! Administrators create and revoke them over the API. Each node of a cluster also shares the tokens of the file in its data
-//! directory, where earlier releases and `trefoil token` without a server keep them.
+//! directory, where `trefoil token` without a server keeps them.
 
-use super::{Permissions, Restriction, Token, hash};
+use super::{Token, hash};
 use base::{Error, Result};
 use model::Tenant;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use tenant_state::collection::{Frame, Record};
-use tenant_state::{Collection, Documents, StoredFormat};
+use tenant_state::{Collection, Documents};
 
 /// Name of the document.
 pub(super) const NAME: &str = "tokens";
@@ -56,15 +56,6 @@ impl SharedTokens {
     pub fn new(documents: Documents, disk: Option<Arc<str>>) -> Self {
         let collection = Collection::new(documents.clone(), NAME, FRAME).into();
         Self { collection, documents, disk }
-    }
-
-    /// Checks that the format version allows `token`. An older node rejects the whole document for one token of version 3, and would
-    /// miss all later revocations.
-    pub(super) fn check_format(&self, token: &Token) -> Result<()> {
-        match token.format_version() {
-            ..3 => Ok(()),
-            _ => self.documents.check_format(StoredFormat::RestrictedTokens),
-        }
     }
 
     /// Id of this node's disk, if its file is shared.
@@ -250,10 +241,7 @@ impl SharedEntries {
 
 /// The edit that revokes a token which exists only in a token file, and not yet in the document.
 fn refusal(token: &Token) -> Edit {
-    // A revoked token needs no permissions or restriction. Clearing them keeps the entry readable by older nodes.
-    let token =
-        Token { restriction: Restriction::default(), permissions: Permissions::default(), ..token.clone() };
-    Edit::Set(SharedToken { token, files: Vec::new(), revoked: true })
+    Edit::Set(SharedToken { token: token.clone(), files: Vec::new(), revoked: true })
 }
 
 fn invalid(error: serde_json::Error) -> Error {

@@ -129,17 +129,29 @@ async fn changes_of_the_file_are_taken_up() {
 }
 
 #[test]
-fn files_have_the_first_version_as_long_as_it_suffices() {
+fn files_of_version_2_stay_readable() {
+    let text = r#"{"version": 2, "tokens": [
+        {"name": "a", "tenants": ["shop", "till"], "permissions": ["push"], "created": "1970-01-01T00:00:01Z",
+         "expires": "1970-01-01T00:00:09Z", "sha256": "00"}
+    ]}"#;
+    let token = TokenFile::new("tokens.json".into()).parse(text).unwrap().remove(0);
+    assert_eq!(token.tenants.len(), 2);
+    assert_eq!(token.expires_ns, Some(9 * SECOND_NS));
+    assert_eq!(token.permissions, Permissions::from([Permission::Push]));
+}
+
+#[test]
+fn files_are_written_in_version_3() {
     let dir = tempfile::tempdir().unwrap();
     let file = TokenFile::new(dir.path().join("tokens.json"));
     file.add(token("a").1).unwrap();
     let text = std::fs::read_to_string(file.path()).unwrap();
-    assert!(text.contains("\"version\": 1") && text.contains("\"tenant\": \"shop\""), "{text}");
+    assert!(text.contains("\"version\": 3") && text.contains("\"tenant\": \"shop\""), "{text}");
     let both = request("b", &["till", "shop"], &[Permission::Push]);
     let (_, b) = Token::create(TokenRequest { expires_ns: Some(9 * SECOND_NS), ..both }, SECOND_NS).unwrap();
     file.add(b.clone()).unwrap();
     let text = std::fs::read_to_string(file.path()).unwrap();
-    assert!(text.contains("\"version\": 2") && text.contains("1970-01-01T00:00:09Z"), "{text}");
+    assert!(text.contains("1970-01-01T00:00:09Z"), "{text}");
     assert_eq!(file.read().unwrap()[1], b);
 }
 
@@ -400,7 +412,6 @@ fn the_third_version_stays_readable() {
     let tokens = file.parse(golden).unwrap();
     assert_eq!(tokens[0].restriction.selectors, [r#"{namespace="shop"}"#]);
     for token in tokens {
-        assert_eq!(token.format_version(), 3);
         file.add(token).unwrap();
     }
     assert_eq!(file.text().unwrap(), golden);
@@ -427,19 +438,13 @@ fn versions_of_a_token_keep_each_restriction() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn restricted_tokens_stay_out_of_the_bucket_during_an_upgrade() {
+async fn a_restricted_token_of_a_file_is_shared_with_its_restriction() {
     let (dirs, bucket) = ([(); 2].map(|()| tempfile::tempdir().unwrap()), Bucket::memory());
     let request = restricted("{a=\"b\"}", Permission::Read);
-    let (secret, token) = Token::create(request.clone(), 0).unwrap();
+    let (secret, token) = Token::create(request, 0).unwrap();
     TokenFile::new(config(dirs[0].path()).token_file()).add(token.clone()).unwrap();
-    bucket.set_format_version(1, "finish the upgrade");
-    let shared = SharedTokens::new(Documents::open(&bucket, StateKind::Tokens), Some("a".into()));
-    let upgraded = TokenRegistry::open(&config(dirs[0].path()), Some(shared), Clock::manual(0)).unwrap();
-    upgraded.start().await;
-    assert!(upgraded.create(request).await.unwrap_err().to_string().contains("finish the upgrade"));
     let other = node(dirs[1].path(), &bucket, "b").await;
-    assert_eq!((status_at(&upgraded, &secret).await, status_at(&other, &secret).await), (200, 401));
-    bucket.set_format_version(2, "");
+    assert_eq!(status_at(&other, &secret).await, 401);
     node(dirs[0].path(), &bucket, "a").await;
     assert_eq!(status_at(&other, &secret).await, 200);
     assert!(other.check_again(&token).is_ok());
@@ -512,18 +517,17 @@ fn the_limits_of_a_new_token_are_exact() {
 }
 
 #[test]
-fn each_feature_of_a_token_needs_the_version_that_introduced_it() {
+fn each_feature_of_a_token_survives_its_stored_form() {
     let plain = request("a", &["shop"], &[Permission::Read, Permission::Write, Permission::Admin]);
-    for (request, version) in [
-        (plain.clone(), 1),
-        (TokenRequest { expires_ns: Some(1), ..plain }, 2),
-        (request("a", &["shop", "till"], &[Permission::Read]), 2),
-        (request("a", &["shop"], &[Permission::Read, Permission::Push]), 2),
-        (request("a", &[], &[Permission::Metrics]), 3),
-        (restricted("{a=\"b\"}", Permission::Read), 3),
+    for request in [
+        plain.clone(),
+        TokenRequest { expires_ns: Some(1), ..plain },
+        request("a", &["shop", "till"], &[Permission::Read]),
+        request("a", &["shop"], &[Permission::Read, Permission::Push]),
+        request("a", &[], &[Permission::Metrics]),
+        restricted("{a=\"b\"}", Permission::Read),
     ] {
         let token = Token::create(request, 0).unwrap().1;
-        assert_eq!(token.format_version(), version, "{token:?}");
         assert_eq!(serde_json::from_value::<Token>(serde_json::json!(token)).unwrap(), token);
     }
 }

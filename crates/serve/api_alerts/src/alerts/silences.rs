@@ -6,7 +6,7 @@ use ::alertmanager::silence::{Silence, SilenceState};
 use api_common::context::Context;
 use api_common::error::{HttpError, HttpResult};
 use api_common::list_reply::ListReply;
-use api_common::ownership::{author, policy_of, storable_policy};
+use api_common::ownership::{author, policy_of};
 use api_common::params::Params;
 use api_common::tenant::Tenants;
 use auth::audit::Change;
@@ -65,7 +65,7 @@ pub async fn set(State(context): State<Context>, tenants: Tenants, body: Bytes) 
         .map_err(|error| HttpError::bad_request(format!("parsing silence body failed: {error}")))?;
     silence.created_by = author(&tenants, silence.created_by);
     if tenants.is_restricted() {
-        silence.policy = storable_policy(&context, policy_of(&tenants)?)?;
+        silence.policy = policy_of(&tenants)?.clone();
     }
     let description = json!(silence).to_string();
     let id = alertmanager(&context, &tenants).await?.set_silence(silence).await?;

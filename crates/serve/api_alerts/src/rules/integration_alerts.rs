@@ -7,7 +7,7 @@ use api_common::context::Context;
 use api_common::error::{HttpError, HttpResult};
 use api_common::integrations::{in_time, recogniser};
 use api_common::missing_data::MissingData;
-use api_common::ownership::{may_see_group, policy_of, storable_policy, with_hidden_fields};
+use api_common::ownership::{may_see_group, policy_of, with_hidden_fields};
 use api_common::params::Params;
 use api_common::response::json_of;
 use api_common::tenant::Tenants;
@@ -293,7 +293,7 @@ async fn edit_rules(
     let masking = with_hidden_fields(tenants, tenants.single()?, policy.clone())?;
     let caller = Caller {
         name: tenants.principal().map_or("", |principal| principal.name()),
-        policy: storable_policy(context, &masking)?,
+        policy: masking,
         may_federate: &|_| false,
     };
     Ok(store.edit_group(&group_key(tenants.single()?, integration, policy), &caller, edit).await?)

@@ -5,7 +5,7 @@ use super::data_source::RuleScope;
 use api_common::context::Context;
 use api_common::error::{HttpError, HttpResult};
 use api_common::list_reply::ListReply;
-use api_common::ownership::{may_see_group, policy_in_namespace, storable_policy, with_hidden_fields};
+use api_common::ownership::{may_see_group, policy_in_namespace, with_hidden_fields};
 use api_common::tenant::Tenants;
 use auth::audit::Change;
 use auth::token::Permission;
@@ -218,7 +218,7 @@ pub async fn set_group(
     })?;
     let caller = Caller {
         name: tenants.principal().map_or("", |principal| principal.name()),
-        policy: storable_policy(&context, &policy)?,
+        policy: policy.clone(),
         may_federate: &|source| may_federate(&tenants, source),
     };
     let stored = store.set_group(tenant, origin, &namespace, body, &caller).await?;

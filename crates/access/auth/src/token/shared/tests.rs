@@ -1,6 +1,6 @@
 use super::*;
-use crate::token::Permission;
-use crate::token::tests::{request, token};
+use crate::token::tests::token;
+use crate::token::{Permission, Restriction};
 
 fn entry(token: &Token, files: &[&str], revoked: bool) -> SharedToken {
     SharedToken { token: token.clone(), files: files.iter().map(|disk| (*disk).into()).collect(), revoked }
@@ -86,26 +86,17 @@ fn the_document_follows_the_file_of_a_node_unless_the_api_has_decided() {
 #[test]
 fn a_revoked_token_is_remembered_only_if_a_file_could_bring_it_back() {
     let a = token("a").1;
-    let useless = Token { permissions: Permissions::default(), ..a.clone() };
     for (before, in_file, expected) in [
         (Some(entry(&a, &[], false)), None, None),
         (Some(entry(&a, &[], false)), Some(&a), Some(entry(&a, &[], true))),
         (Some(entry(&a, &["other"], false)), None, Some(entry(&a, &["other"], true))),
-        (None, Some(&a), Some(entry(&useless, &[], true))),
+        (None, Some(&a), Some(entry(&a, &[], true))),
     ] {
         let (file, expected) = (file(in_file), Vec::from_iter(expected));
         assert_eq!(after(before.clone(), |entries| entries.revoke("a", &file)), expected);
         assert_eq!(after(before.clone(), |entries| entries.revoke_tenant(&a.tenants[0], &file).0), expected);
         assert_eq!(after(before.clone(), |entries| entries.revoke("b", &file)), Vec::from_iter(before));
     }
-}
-
-#[test]
-fn the_revocation_of_a_restricted_token_is_readable_for_older_nodes() {
-    let mut token = Token::create(request("a", &["shop"], &[Permission::Read]), 0).unwrap().1;
-    token.restriction.hide.push("mail".into());
-    let entries = after(None, |entries| entries.revoke("a", &file(Some(&token))));
-    assert_eq!(entries[0].token.format_version(), 1);
 }
 
 #[test]
