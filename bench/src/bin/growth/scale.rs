@@ -109,7 +109,7 @@ async fn own_cpu_ms(work: impl Future<Output = base::Result<()>>) -> Result<f64>
 
 fn open_catalogue(folder: &Path, maintains: bool) -> Result<Catalogue> {
     let policy = PartPolicy {
-        all_read_parts: Some(Arc::new(|| true)),
+        may_begin_parts: true,
         leads: Arc::new(move || maintains),
         snapshot_entries: OUTLINE_ENTRIES as usize,
         ..PartPolicy::default()

@@ -87,7 +87,7 @@ async fn open(file: &Path, port: Option<u16>, build: Build) -> Result<IncidentVi
         registry.clone(),
         pool.clone(),
     );
-    let no_maintenance = Division::new(Arc::new(|_| None), bucket.clone());
+    let no_maintenance = Division::new(Arc::new(|_| None));
     let stores = Stores::open(&shared.with_division(no_maintenance)).await?;
     wait_until_ready(&stores).await?;
     // Freeze the clock at the end of the incident, so that queries without a time range show the incident.

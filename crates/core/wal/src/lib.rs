@@ -39,7 +39,6 @@ use futures_util::future::BoxFuture;
 use queue::Queue;
 use std::path::Path;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU32, Ordering};
 use tokio::sync::{oneshot, watch};
 use writer::Writer;
 
@@ -52,8 +51,6 @@ struct Inner {
     directory: Arc<Directory>,
     queue: Arc<Queue>,
     metrics: Metrics,
-    /// Format version for new segments. It is shared with the writer thread.
-    version: Arc<AtomicU32>,
     at_open: Contents,
     /// The writer thread holds the sender and drops it when it ends.
     ended: watch::Receiver<()>,
@@ -94,7 +91,6 @@ impl Wal {
         let at_open = Contents { reach: directory.reach(), lacks_segments: directory.lacks_segments() };
         let queue = Arc::new(Queue::new(options.queue_bytes));
         let writer = Writer::new(Arc::clone(&directory), lock, Arc::clone(&queue), &options, metrics.clone());
-        let version = Arc::clone(&writer.version);
         #[cfg(test)]
         let faults = writer.faults.clone();
         let (end, ended) = watch::channel(());
@@ -109,7 +105,6 @@ impl Wal {
             directory,
             queue,
             metrics,
-            version,
             at_open,
             ended,
             #[cfg(test)]
@@ -158,12 +153,6 @@ impl Wal {
     /// Enables group commit with a delay: frequent small records from independent senders wait up to 20 ms, so that they share one sync.
     pub fn share_syncs(&self) {
         self.0.queue.enable_commit_delay();
-    }
-
-    /// Puts all records that are appended from now on into segments of at least `version`, see [`Options::version`].
-    pub fn raise_version(&self, version: u32) {
-        // Relaxed ordering is enough, because the queue's lock orders this store before the writer thread reads the version.
-        self.0.version.fetch_max(version, Ordering::Relaxed);
     }
 
     /// Starts a new segment and returns its first position. Records acknowledged before the call are before that position, records appended

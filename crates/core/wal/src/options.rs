@@ -25,7 +25,7 @@ pub struct Options {
     /// When appended records are synced to disk.
     pub sync: Sync,
     /// Version of the payloads, from 1 to [`crate::segment::VERSION_MAX`]. Releases that only know lower versions refuse to open the WAL,
-    /// because they would skip records that they cannot read. [`crate::Wal::raise_version`] raises it.
+    /// because they would skip records that they cannot read.
     pub version: u32,
     /// Name of the WAL in metrics.
     pub name: &'static str,

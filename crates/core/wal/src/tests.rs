@@ -272,17 +272,17 @@ async fn files_that_an_earlier_release_has_reused_or_kept_are_cleaned() {
 }
 
 #[tokio::test]
-async fn a_higher_version_begins_a_new_segment() {
+async fn a_log_that_is_opened_with_a_higher_version_keeps_its_older_segments() {
     let dir = tempfile::tempdir().unwrap();
-    let (wal, _) = Wal::open(dir.path(), options(Sync::Always)).unwrap();
     let mut kept = Vec::new();
-    for version in [1, 3, 3, 2] {
-        wal.raise_version(version);
+    for version in [1, 3] {
+        let (wal, _) = Wal::open(dir.path(), Options { version, ..options(Sync::Always) }).unwrap();
         kept.push((wal.append(payload("a")).await.unwrap(), payload("a")));
+        assert_eq!(drain(wal.read_again().await.unwrap()), kept);
+        wal.close().await;
     }
     let version_of = |path: &PathBuf| segment::Header::decode(&fs::read(path).unwrap()).unwrap().version;
     assert_eq!(segments(dir.path()).iter().map(version_of).collect::<Vec<_>>(), [1, 3]);
-    assert_eq!(drain(wal.read_again().await.unwrap()), kept);
 }
 
 #[tokio::test]

@@ -17,7 +17,6 @@ use base::Error;
 use std::fs::File;
 use std::io::{self, IoSlice, Seek, SeekFrom, Write};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::{Duration, Instant};
 
 #[cfg(test)]
@@ -33,8 +32,8 @@ pub struct Writer {
     queue: Arc<Queue>,
     segment_bytes: u64,
     sync: Sync,
-    /// Format version for new segments. It never decreases.
-    pub version: Arc<AtomicU32>,
+    /// Format version for new segments.
+    version: u32,
     metrics: Metrics,
     next_segment: u64,
     /// The open segment. It is `None` after a failed sync, and before the first record, so that a WAL can be opened on a full disk.
@@ -91,7 +90,7 @@ impl Writer {
             queue,
             segment_bytes: options.segment_bytes,
             sync: options.sync,
-            version: Arc::new(options.version.into()),
+            version: options.version,
             metrics,
             active: None,
             unsynced_since: None,
@@ -201,16 +200,12 @@ impl Writer {
 
     /// Writes `group` and returns the position of its first record. Removes all of it again if writing fails.
     fn write(&mut self, group: &[PendingRecord]) -> Result<Position, WriteFailure> {
-        let version = self.version.load(Ordering::Relaxed);
-        let is_finished = |active: &ActiveSegment| {
-            active.written_bytes >= self.segment_bytes || active.header.version < version
-        };
-        if self.active.as_ref().is_some_and(is_finished) {
+        if self.active.as_ref().is_some_and(|active| active.written_bytes >= self.segment_bytes) {
             self.close_segment()?;
         }
         let mut active = match self.active.take() {
             Some(active) => active,
-            None => self.create_segment(version)?,
+            None => self.create_segment()?,
         };
         let group_bytes = group_bytes(group);
         if let Err(e) = self.write_records(&mut active, group) {
@@ -252,9 +247,9 @@ impl Writer {
         write_all(&mut active.file, &mut slices)
     }
 
-    fn create_segment(&mut self, version: u32) -> Result<ActiveSegment, WriteFailure> {
+    fn create_segment(&mut self) -> Result<ActiveSegment, WriteFailure> {
         let (segment, mark) = (self.next_segment, rand::random());
-        let header = Header { segment, mark, version };
+        let header = Header { segment, mark, version: self.version };
         let file = self.directory.create(&header);
         let file = file.map_err(|e| self.failure("create a segment in", HEADER_BYTES as u64, &e))?;
         self.next_segment = self.next_segment.saturating_add(1);

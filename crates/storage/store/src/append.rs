@@ -20,10 +20,8 @@
 use crate::engine::Engine;
 use crate::flush::FlushReason;
 use crate::head::Reservation;
-use crate::log_version::require_version_of;
 use crate::tenant::TenantState;
 use base::{Error, ErrorKind, Result};
-use bucket::formats::StoredFormat;
 use bytes::Bytes;
 use limits::IngestionPolicies;
 use model::batch::Compression;
@@ -129,12 +127,12 @@ impl Engine {
             let record = if self.signal.has_floats() {
                 Record::Samples
             } else {
-                Record::Batch(self.encode(&batch, Compression::Fast).await?, None)
+                Record::Batch(batch.compress(&self.pool, Compression::Fast).await?, None)
             };
             return self.log_and_insert(tenant, batch, record, reservation).await.map(drop);
         };
         // Copies on other nodes are complete batches, also of samples.
-        let encoded = self.encode(&batch, Compression::Small).await?;
+        let encoded = batch.compress(&self.pool, Compression::Small).await?;
         let (written, copied) = start_copying(replicate, log, encoded.clone());
         let (engine, owner) = (self.clone(), tenant.clone());
         let inserting = base::task::spawn_job("append", async move {
@@ -217,18 +215,9 @@ impl Engine {
         }
     }
 
-    /// The encoded `batch`, compressed if all nodes can read that.
-    async fn encode(&self, batch: &Batch, compression: Compression) -> Result<Bytes> {
-        if !self.bucket.may_write(StoredFormat::CompressedBatches) {
-            return Ok(batch.bytes().clone());
-        }
-        batch.compress(&self.pool, compression).await
-    }
-
     /// Writes the `record` of `batch`, and returns its position.
     async fn log(&self, tenant: &TenantState, batch: &Batch, record: Record) -> Result<Position> {
         if let Record::Batch(encoded, written) = record {
-            require_version_of(&encoded, &self.wal);
             return self.wal.append_noting(encoded, written).await;
         }
         // A record of samples may refer to series that earlier records of its segment define. If such a

@@ -388,9 +388,7 @@ impl Catalogue {
         }
         let is_worth_it = lines * SNAPSHOT_RATIO >= state.line_count();
         if !self.writes_parts(state, &log.days) {
-            // While a node is down, the cluster cannot confirm that all servers read parts. A catalogue that has parts then
-            // delays its snapshot, because a snapshot without parts would make every node read all blocks.
-            return is_worth_it && (!log.days.has_parts() || entries >= UNMAINTAINED_ENTRIES);
+            return is_worth_it;
         }
         // Normally only the leader of the signal writes a snapshot with parts. Each process numbers the positions
         // of blocks differently, so two writers could not reuse each other's parts.

@@ -464,7 +464,10 @@ impl Engine {
 
     /// Encoding of new blocks.
     pub(crate) fn block_options(&self) -> BlockOptions {
-        BlockOptions { layout: Layout::of(self.signal, &self.bucket), is_dense: false }
+        let layout = Layout::of(self.signal);
+        #[cfg(test)]
+        let layout = self.forced_layout.lock().unwrap_or(layout);
+        BlockOptions { layout, is_dense: false }
     }
 
     fn merge_target(&self, inputs: &[BlockCursor]) -> Result<MergeTarget> {
@@ -473,8 +476,7 @@ impl Engine {
         let received_min_ns = metas().map(|meta| meta.received_min_ns).min();
         let received_max_ns = metas().map(|meta| meta.received_max_ns).max();
         // Rows that have the dense encoding keep it.
-        let is_dense = self.bucket.may_write(bucket::StoredFormat::DensePages)
-            && inputs.iter().any(|input| input.block.is_dense());
+        let is_dense = inputs.iter().any(|input| input.block.is_dense());
         // Dense blocks of logs are larger than the usual limit, and a rewrite must not split them again.
         let largest_bytes = metas().filter(|meta| meta.is_dense).map(|meta| meta.raw_bytes).max();
         Ok(MergeTarget {

@@ -4,7 +4,6 @@
 //! does no harm if two compactors both believe that they own a day.
 
 use base::unit::DAY_NS;
-use bucket::{Bucket, StoredFormat};
 use model::{Signal, Tenant};
 use std::sync::Arc;
 
@@ -36,19 +35,17 @@ pub type RankFor = Arc<dyn Fn(&str) -> Option<Rank> + Send + Sync>;
 #[derive(Clone)]
 pub struct Division {
     rank_for: RankFor,
-    bucket: Bucket,
 }
 
 impl Division {
-    /// Divides the work as soon as the format version of `bucket` allows it. Until then, the leader of a signal does all of it, as
-    /// older releases expect.
-    pub fn new(rank_for: RankFor, bucket: Bucket) -> Self {
-        Self { rank_for, bucket }
+    /// Divides the work by the ranks of this process.
+    pub fn new(rank_for: RankFor) -> Self {
+        Self { rank_for }
     }
 
     /// Gives all work to this process.
-    pub fn alone(bucket: Bucket) -> Self {
-        Self::new(Arc::new(|_| Some(Rank::ALONE)), bucket)
+    pub fn alone() -> Self {
+        Self::new(Arc::new(|_| Some(Rank::ALONE)))
     }
 
     /// Whether this process does the work that concerns the whole signal, such as snapshots of its catalogue.
@@ -58,7 +55,7 @@ impl Division {
 
     /// Whether this process is one of several that maintain `signal`.
     pub(crate) fn shares(&self, signal: Signal) -> bool {
-        self.is_divided() && (self.rank_for)(signal.name()).is_some_and(|rank| rank.count > 1)
+        (self.rank_for)(signal.name()).is_some_and(|rank| rank.count > 1)
     }
 
     /// Whether this process has any work on `signal`.
@@ -68,19 +65,11 @@ impl Division {
 
     /// The rank that decides which days of `tenant` this process owns; `None` if it owns none.
     pub(crate) fn rank(&self, signal: Signal, tenant: &Tenant) -> Option<Rank> {
-        if self.is_divided() {
-            (self.rank_for)(&format!("{};{tenant}", signal.name()))
-        } else {
-            self.leads(signal).then_some(Rank::ALONE)
-        }
+        (self.rank_for)(&format!("{};{tenant}", signal.name()))
     }
 
     /// Whether this process does the work that spans the days of `tenant`, such as its delete requests.
     pub fn owns_tenant(&self, signal: Signal, tenant: &Tenant) -> bool {
         self.rank(signal, tenant).is_some_and(|rank| rank.index == 0)
-    }
-
-    fn is_divided(&self) -> bool {
-        self.bucket.may_write(StoredFormat::DividedMaintenance)
     }
 }

@@ -103,6 +103,9 @@ pub struct Engine {
     pub truncating: tokio::sync::Mutex<()>,
     /// Points at which tests can stop a flush or a compaction.
     pub sync_points: SyncPoints,
+    /// Lets a test write blocks in a layout that stored data may have, but that this signal does not get.
+    #[cfg(test)]
+    pub forced_layout: Mutex<Option<crate::block::Layout>>,
     /// Wakes the background loop that starts flushes.
     pub wake: Notify,
     /// Other nodes whose recent rows belong to the results of queries.
@@ -188,6 +191,8 @@ impl Engine {
             has_logged_unreported_blocks: AtomicBool::new(false),
             truncating: tokio::sync::Mutex::default(),
             sync_points: SyncPoints::default(),
+            #[cfg(test)]
+            forced_layout: Mutex::default(),
             wake: Notify::new(),
             peers: OnceLock::new(),
             replicate: OnceLock::new(),

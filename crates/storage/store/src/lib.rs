@@ -80,7 +80,6 @@ mod late_samples;
 mod loaded_indexes;
 mod log_copies;
 mod log_files;
-mod log_version;
 mod lost_block_list;
 mod lost_blocks;
 mod metrics;

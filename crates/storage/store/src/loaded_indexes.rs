@@ -172,8 +172,8 @@ impl KeyIndex {
     }
 
     /// A new index in `folder`, and the stored form of its manifest.
-    pub fn encode(folder: &str, manifest: Manifest, encode: fn(&Manifest) -> Vec<u8>) -> (Self, Vec<u8>) {
-        let bytes = encode(&manifest);
+    pub fn encode(folder: &str, manifest: Manifest) -> (Self, Vec<u8>) {
+        let bytes = manifest.encode();
         let mut index = Self::new(String::new(), manifest);
         let (min_ns, max_ns) = index.times_ns;
         index.name = format!("{folder}/{min_ns}_{max_ns}_{:032x}.manifest", xxh3_128(&bytes));

@@ -12,7 +12,6 @@ mod index;
 
 use crate::catalogue::{Catalogue, State};
 use crate::head::{Head, HeadBudget};
-use crate::log_version::require_version_of;
 use crate::writer_name;
 use base::file::replace_file;
 use base::{Error, Result};
@@ -172,7 +171,6 @@ impl OpenCopyLog {
         let copy = LogCopy::decode(bytes.clone())?;
         let (_, tenant) = copy.owner()?;
         let gate = self.gate.read().await;
-        require_version_of(&copy.batch, &self.wal);
         let position = self.wal.append(bytes).await?;
         self.index.lock().add(position.segment, &copy, tenant);
         drop(gate);

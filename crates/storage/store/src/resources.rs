@@ -95,7 +95,7 @@ impl SharedResources {
         Self {
             config,
             memory,
-            division: Division::alone(bucket.clone()),
+            division: Division::alone(),
             bucket,
             block_disk,
             limits,
@@ -146,9 +146,10 @@ impl SharedResources {
 
     /// The policy for the catalogue of `signal`.
     pub(crate) fn part_policy_of(&self, signal: Signal) -> PartPolicy {
-        let (bucket, limits, division) = (self.bucket.clone(), self.limits.clone(), self.division.clone());
+        let limits = self.limits.clone();
+        let division = self.division.clone();
         let (for_leading, for_sharing) = (division.clone(), division.clone());
-        let is_on_disk = bucket.local_directory().is_some();
+        let is_on_disk = self.bucket.local_directory().is_some();
         let held_days = move |tenant: &Tenant| {
             // Label aggregation goes through all days of a tenant in each round.
             let is_aggregated = signal.has_floats() && !limits(tenant).label_aggregation.is_empty();
@@ -161,7 +162,7 @@ impl SharedResources {
             }
         };
         PartPolicy {
-            all_read_parts: Some(Arc::new(move || bucket.may_write(bucket::StoredFormat::CatalogueParts))),
+            may_begin_parts: true,
             leads: Arc::new(move || for_leading.leads(signal)),
             shares_maintenance: Arc::new(move || for_sharing.shares(signal)),
             held_days: Arc::new(held_days),

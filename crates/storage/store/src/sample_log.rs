@@ -14,9 +14,6 @@ mod write;
 pub use read::SeriesLogReader;
 pub use write::{EncodedRecord, LoggedSeries};
 
-/// Version of a log with such records, see [`wal::Options::version`].
-pub const WAL_VERSION: u32 = 2;
-
 /// First bytes of a record, and its version.
 const MAGIC: &[u8; 4] = b"TFS\x01";
 

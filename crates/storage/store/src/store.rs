@@ -12,7 +12,6 @@ use crate::log_copies::CopyLog;
 use crate::log_files::LogFiles;
 use crate::resources::SharedResources;
 use crate::retention::RetentionStats;
-use crate::sample_log;
 use crate::summed_rows::select_once;
 use crate::validate::{validate, wal_sync};
 use crate::{disk_space, select, writer_name};
@@ -35,6 +34,8 @@ use wal::{Options, Replay, Wal};
 
 /// Bytes of records that may wait for the writer thread of the WAL.
 const WAL_QUEUE_BYTES: u32 = 64 << 20;
+/// Version of segments that may have compressed batches and records of samples (`docs/internals/format/wal.md`).
+const WAL_VERSION: u32 = 3;
 /// Metric label values for the logs that hold copies of other nodes' records.
 const COPY_LOGS: PerSignal<&str> =
     PerSignal { logs: "copies-logs", metrics: "copies-metrics", traces: "copies-traces" };
@@ -327,26 +328,25 @@ impl Store {
     }
 }
 
-fn wal_options(name: &'static str, version: u32, shared: &SharedResources) -> Result<Options> {
+fn wal_options(name: &'static str, shared: &SharedResources) -> Result<Options> {
     Ok(Options {
         segment_bytes: shared.config.tuning.wal_segment.0,
         queue_bytes: WAL_QUEUE_BYTES,
         sync: wal_sync(&shared.config)?,
         name,
-        version,
+        version: WAL_VERSION,
         registry: shared.registry.clone(),
     })
 }
 
 async fn open_copies(signal: Signal, shared: &SharedResources) -> Result<CopyLog> {
     let dir = shared.config.wal_directory().join("copies").join(signal.name());
-    CopyLog::open(dir, wal_options(COPY_LOGS[signal], 1, shared)?).await
+    CopyLog::open(dir, wal_options(COPY_LOGS[signal], shared)?).await
 }
 
 async fn open_log(signal: Signal, shared: &SharedResources) -> Result<(Wal, Replay, String)> {
     let dir = shared.config.wal_directory().join(signal.name());
-    let version = if signal.has_floats() { sample_log::WAL_VERSION } else { 1 };
-    let options = wal_options(signal.name(), version, shared)?;
+    let options = wal_options(signal.name(), shared)?;
     let opened = base::task::spawn_blocking_job("wal_open", move || {
         let syncs_each_push = options.sync == wal::Sync::Always;
         let (wal, replay) = Wal::open(&dir, options)?;

@@ -25,7 +25,7 @@ use futures_util::future::BoxFuture;
 use futures_util::stream::{self, StreamExt as _, TryStreamExt as _};
 use records::Records;
 
-/// A collection of at least this size is stored as a journal. Every release can read a smaller collection.
+/// A collection of at least this size is stored as a journal.
 const JOURNAL_BYTES_MIN: usize = 16 << 10;
 
 /// Bounds for the number of changes after which a new snapshot is written. A starting node reads all changes, and they must fit on one page
@@ -331,8 +331,7 @@ impl Collection {
             if stored.as_ref().is_some_and(|stored| self.documents.is_replaced(stored, self.version)) {
                 return Ok(false);
             }
-            let is_journal = bytes >= JOURNAL_BYTES_MIN
-                && self.documents.bucket().may_write(bucket::StoredFormat::Journals);
+            let is_journal = bytes >= JOURNAL_BYTES_MIN;
             let changes_max = (records.count() as u64 / 8).clamp(CHANGES_MIN, CHANGES_MAX);
             // A change is appended only while the journal has few changes and they are smaller than the whole
             // collection. Otherwise a new snapshot is written.

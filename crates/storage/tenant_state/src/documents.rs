@@ -31,7 +31,7 @@ use crate::StateKind;
 use crate::kind::{DocumentUsage, Place};
 use background::{Part, Parts};
 use base::{Error, ErrorKind, Result};
-use bucket::{Bucket, Object, StoredFormat};
+use bucket::{Bucket, Object};
 use bytes::Bytes;
 use copy::DocumentCopy;
 use freshness::Freshness;
@@ -114,14 +114,6 @@ impl Documents {
     #[must_use]
     pub fn of_kind(&self, kind: StateKind) -> Self {
         Self::open(&self.root, kind)
-    }
-
-    /// Checks that all nodes can read `format`.
-    ///
-    /// # Errors
-    /// Errors of [`Bucket::check_format`].
-    pub fn check_format(&self, format: StoredFormat) -> Result<()> {
-        self.bucket.check_format(format)
     }
 
     /// Newest version of each document whose name begins with `prefix` and a `/`.

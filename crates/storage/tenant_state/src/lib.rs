@@ -17,7 +17,7 @@ pub mod kind;
 mod known_erasures;
 mod removal;
 
-pub use bucket::{StoredFormat, formats};
+pub use bucket::formats;
 pub use collection::Collection;
 pub use coverage::CurrentErasures;
 pub use documents::{Document, Documents, Edit, Turn, Versions, keep_documents, repair_urgent_documents};

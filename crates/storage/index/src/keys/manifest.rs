@@ -10,6 +10,8 @@ use xxhash_rust::xxh3::xxh3_64;
 
 /// Magic at the start of a manifest. The version follows.
 const MAGIC: &[u8; 3] = b"TFM";
+/// The version that is written.
+const VERSION: u8 = 2;
 
 /// Bits of the classes that are stored inverted. The first releases wrote these bits as 0 and had no keys of these classes, so a
 /// stored 0 must mean that the class is missing.
@@ -70,27 +72,10 @@ impl Manifest {
     /// Encodes the manifest, storing each distinct prefix of the block names only once.
     pub fn encode(&self) -> Vec<u8> {
         let mut numbers: HashMap<Arc<String>, u64> = HashMap::new();
-        self.encode_with(2, |out, name| {
-            let next_number = numbers.len() as u64;
-            let number = *numbers.entry(name.prefix.clone()).or_insert(next_number);
-            varint::put(out, number << 1 | u64::from(name.hash.is_some()));
-            if number == next_number {
-                varint::put_bytes(out, name.prefix.as_bytes());
-            }
-            out.extend(name.hash.iter().flatten());
-        })
-    }
-
-    /// Stored form with whole names, which older releases read.
-    pub fn encode_v1(&self) -> Vec<u8> {
-        self.encode_with(1, |out, name| varint::put_bytes(out, name.text().as_bytes()))
-    }
-
-    fn encode_with(&self, version: u8, mut put_name: impl FnMut(&mut Vec<u8>, &BlockName)) -> Vec<u8> {
-        let mut out = [&MAGIC[..], &[version], &self.written_ns.to_le_bytes()].concat();
+        let mut out = [&MAGIC[..], &[VERSION], &self.written_ns.to_le_bytes()].concat();
         varint::put(&mut out, self.blocks.len() as u64);
         for block in &self.blocks {
-            put_name(&mut out, &block.name);
+            put_name(&mut out, &block.name, &mut numbers);
             out.extend([block.min_ns, block.max_ns].into_iter().flat_map(i64::to_le_bytes));
             out.push(block.missing_classes ^ INVERTED_CLASSES);
         }
@@ -153,6 +138,17 @@ impl Manifest {
         }
         Some(manifest)
     }
+}
+
+/// Writes a block name as [`take_name`] reads it. `numbers` has the prefixes that were written before.
+fn put_name(out: &mut Vec<u8>, name: &BlockName, numbers: &mut HashMap<Arc<String>, u64>) {
+    let next_number = numbers.len() as u64;
+    let number = *numbers.entry(name.prefix.clone()).or_insert(next_number);
+    varint::put(out, number << 1 | u64::from(name.hash.is_some()));
+    if number == next_number {
+        varint::put_bytes(out, name.prefix.as_bytes());
+    }
+    out.extend(name.hash.iter().flatten());
 }
 
 /// Reads a block name in the version 1 format. Its prefix is interned in `prefixes`.

@@ -156,10 +156,6 @@ fn golden_index() {
     let (manifest, part) = (folder.join("golden-v1.manifest"), folder.join("golden-v1.keys"));
     let mut parts = Parts::new();
     let index = index_of(0..5, 20, &mut parts);
-    if std::env::var_os("TREFOIL_WRITE_GOLDEN").is_some() {
-        std::fs::write(&manifest, index.encode_v1()).unwrap();
-        std::fs::write(&part, &parts[&index.parts[0].hash]).unwrap();
-    }
     let golden = Manifest::decode(&std::fs::read(manifest).unwrap()).unwrap();
     assert_eq!(golden, index);
     let parts = Parts::from([(golden.parts[0].hash, std::fs::read(part).unwrap())]);
@@ -176,13 +172,29 @@ fn with_names(names: &[String]) -> Manifest {
     Manifest { written_ns: 5, blocks: names.iter().map(block).collect(), parts: Vec::new() }
 }
 
+/// Encodes a `manifest` without parts in version 1, which has whole names.
+fn encode_v1(manifest: &Manifest) -> Vec<u8> {
+    let mut out = b"TFM\x01".to_vec();
+    out.extend(manifest.written_ns.to_le_bytes());
+    model::varint::put(&mut out, manifest.blocks.len() as u64);
+    for block in &manifest.blocks {
+        model::varint::put_bytes(&mut out, block.name.text().as_bytes());
+        out.extend(block.min_ns.to_le_bytes());
+        out.extend(block.max_ns.to_le_bytes());
+        out.push(block.missing_classes ^ 0xf0);
+    }
+    let checksum = xxh3_64(&out);
+    out.extend(checksum.to_le_bytes());
+    out
+}
+
 proptest::proptest! {
     #[test]
     fn both_versions_keep_every_name(
         names in proptest::collection::vec("[aé]{0,2}/?[+Fé0]?[0-9a-f]{31}(\\.block)?", 0..8),
     ) {
         let manifest = with_names(&names);
-        for bytes in [manifest.encode(), manifest.encode_v1()] {
+        for bytes in [manifest.encode(), encode_v1(&manifest)] {
             let blocks = Manifest::decode(&bytes).unwrap().blocks;
             assert_eq!(Vec::from_iter(blocks.iter().map(|block| block.name.text())), names);
             for (block, own) in blocks.iter().zip(&names) {

@@ -41,7 +41,7 @@ pub struct SealOptions {
     pub encoding: BodyEncoding,
     /// Whether a page of spans gets a summary and dictionaries, which only blocks of version 2 may have.
     pub has_summary: bool,
-    /// Whether to spend more CPU time to save space. Older releases cannot read all dense pages.
+    /// Whether to spend more CPU time to save space.
     pub is_dense: bool,
     /// Whether the keys of the rows are collected for a key index afterwards.
     pub has_keys: bool,

@@ -22,7 +22,7 @@ const OBJECT_CAPACITY_BYTES: usize = 32 << 20;
 pub struct BlockOptions {
     /// Order of the rows.
     pub layout: Layout,
-    /// Whether pages get the dense encoding, which older releases cannot read.
+    /// Whether pages get the dense encoding.
     pub is_dense: bool,
 }
 

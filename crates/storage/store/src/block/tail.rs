@@ -39,14 +39,9 @@ pub enum Layout {
 }
 
 impl Layout {
-    /// Returns the layout for new blocks of `signal`. Time slices are used only once the format version of
-    /// `bucket` allows them.
-    pub fn of(signal: Signal, bucket: &bucket::Bucket) -> Self {
-        if page::is_read_by_key(signal) && bucket.may_write(bucket::StoredFormat::TimeSlices) {
-            Self::TimeSlices
-        } else {
-            Self::ByStream
-        }
+    /// Returns the layout for new blocks of `signal`.
+    pub fn of(signal: Signal) -> Self {
+        if page::is_read_by_key(signal) { Self::TimeSlices } else { Self::ByStream }
     }
 
     /// First bytes of a block: magic, major and minor version, two zero bytes.

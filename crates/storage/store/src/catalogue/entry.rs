@@ -11,10 +11,10 @@ use wal::Position;
 
 /// Format name in the first line.
 const FORMAT: &str = "trefoil catalogue";
-/// Version of objects without taken records. Older programs read it, too.
-const VERSION: u32 = 1;
-/// Version of objects with taken records.
-const VERSION_WITH_TAKEN: u32 = 2;
+/// Oldest version that is read. Its objects have no taken records.
+const OLDEST_VERSION: u32 = 1;
+/// Version of objects that list their blocks themselves.
+const VERSION: u32 = 2;
 /// Version of parts, and of objects whose blocks are in parts.
 const VERSION_WITH_PARTS: u32 = 3;
 
@@ -237,7 +237,7 @@ struct Trailer {
     xxh3: String,
 }
 
-/// Encodes an object, with the lowest format version that can represent all its lines.
+/// Encodes an object that lists its blocks itself.
 ///
 /// # Errors
 /// [`base::ErrorKind::Bug`] when a value has no JSON.
@@ -251,11 +251,7 @@ pub fn encode(header: &Header, change: &Change) -> Result<Bytes> {
 /// Errors of [`encode`].
 pub fn encode_with_parts(header: &Header, change: &Change, list: &PartList) -> Result<Bytes> {
     let mut out = Vec::new();
-    let version = match (*list == PartList::default(), change.taken.is_empty()) {
-        (true, true) => VERSION,
-        (true, false) => VERSION_WITH_TAKEN,
-        (false, _) => VERSION_WITH_PARTS,
-    };
+    let version = if *list == PartList::default() { VERSION } else { VERSION_WITH_PARTS };
     write_json(&mut out, &Header { version, ..header.clone() })?;
     if change.reset {
         write_json(&mut out, &ChangeRecord::Reset(true))?;
@@ -368,10 +364,10 @@ pub fn decode(bytes: &[u8]) -> Result<(Header, Change)> {
 pub fn decode_with_parts(bytes: &[u8]) -> Result<(Header, Change, PartList)> {
     let (first, lines) = checked_lines(bytes)?;
     let header: Header = parse_line(first)?;
-    if header.format != FORMAT || !(VERSION..=VERSION_WITH_PARTS).contains(&header.version) {
+    if header.format != FORMAT || !(OLDEST_VERSION..=VERSION_WITH_PARTS).contains(&header.version) {
         let (format, version) = (&header.format, header.version);
         return Err(Error::invalid(format!(
-            "the catalogue has format {format:?} version {version}, this program reads only {FORMAT:?} versions {VERSION} to {VERSION_WITH_PARTS}"
+            "the catalogue has format {format:?} version {version}, this program reads only {FORMAT:?} versions {OLDEST_VERSION} to {VERSION_WITH_PARTS}"
         )));
     }
     let (mut change, mut list) = (Change::default(), PartList::default());

@@ -51,8 +51,8 @@ pub(super) type HeldDays = Arc<dyn Fn(&Tenant) -> Option<Rank> + Send + Sync>;
 /// Decides when the blocks of a catalogue are stored in parts, and how many of them a process holds.
 #[derive(Clone)]
 pub struct PartPolicy {
-    /// Whether all servers of the bucket read parts. `None` in commands, which write parts only if the catalogue has some.
-    pub all_read_parts: Option<Condition>,
+    /// Whether this process writes parts as soon as the catalogue is large. Commands write parts only if the catalogue has some.
+    pub may_begin_parts: bool,
     /// Whether this process leads the signal, and so writes its snapshots.
     pub leads: Condition,
     /// Whether this process is one of several that maintain the signal. Otherwise the leader holds all blocks.
@@ -73,7 +73,7 @@ pub struct PartPolicy {
 impl Default for PartPolicy {
     fn default() -> Self {
         Self {
-            all_read_parts: None,
+            may_begin_parts: false,
             leads: Arc::new(|| true),
             shares_maintenance: Arc::new(|| false),
             held_days: Arc::new(|_| Some(Rank::ALONE)),
@@ -216,13 +216,8 @@ impl Catalogue {
 
     /// Whether a snapshot of `state` has parts. A catalogue that has shrunk keeps them, so that it does not change back and forth.
     pub(super) fn writes_parts(&self, state: &State, stored: &StoredDays) -> bool {
-        match &self.policy.all_read_parts {
-            Some(all_read_parts) => {
-                let has_parts = stored.has_parts() || !state.is_complete();
-                (has_parts || state.block_count() >= self.policy.large_blocks) && all_read_parts()
-            }
-            None => stored.has_parts(),
-        }
+        let is_large = !state.is_complete() || state.block_count() >= self.policy.large_blocks;
+        stored.has_parts() || (self.policy.may_begin_parts && is_large)
     }
 
     /// Encodes `state`, which has the names of all blocks, as an object with `reset`. Writes the parts that it names, unless they are `stored`.

@@ -4,8 +4,8 @@
 //! groups of old blocks ─▶ encode a sample densely ─▶ clearly smaller, or many blocks? ─▶ one merge replaces the group
 //! ```
 //!
-//! An interrupted rewrite changes nothing. The catalogue says which blocks are done ([`BlockMeta::is_dense`]). Older releases
-//! drop that field from their snapshots, so the pages of a dense block are marked too.
+//! An interrupted rewrite changes nothing. The catalogue says which blocks are done ([`BlockMeta::is_dense`]). Stored
+//! snapshots may lack that field, so the pages of a dense block are marked too.
 
 mod plan;
 mod sample;
@@ -58,9 +58,8 @@ impl Engine {
         failed: &'a mut HashSet<String>,
     ) -> BoxFuture<'a, Result<usize>> {
         Box::pin(async move {
-            let is_enabled = self.config.compactor.dense_encoding_after.ns() > 0
-                && page::has_dense_encoding(self.signal)
-                && self.bucket.may_write(bucket::StoredFormat::DensePages);
+            let is_enabled =
+                self.config.compactor.dense_encoding_after.ns() > 0 && page::has_dense_encoding(self.signal);
             if !is_enabled {
                 return Ok(0);
             }

@@ -8,7 +8,7 @@ use crate::loaded_indexes::BlockIndex;
 use base::{Error, ErrorKind, Result};
 use bytes::Bytes;
 use hashbrown::HashMap;
-use index::keys::{KeyMerger, LabelSummary, Manifest, MergeStep, SummaryWriter};
+use index::keys::{KeyMerger, LabelSummary, MergeStep, SummaryWriter};
 use model::{BoxFuture, ScanStats, Tenant};
 use page::index_keys::BlockKeys;
 use page::{RunSlice, ScanRequest};
@@ -228,12 +228,7 @@ impl Engine {
             }
             manifest.written_ns = self.clock.now_ns();
             let folder = manifest_folder(self.signal, tenant);
-            let encode = if self.bucket.may_write(bucket::StoredFormat::CompactManifests) {
-                Manifest::encode
-            } else {
-                Manifest::encode_v1
-            };
-            let (index, bytes) = self.work(mode, move || KeyIndex::encode(&folder, manifest, encode)).await?;
+            let (index, bytes) = self.work(mode, move || KeyIndex::encode(&folder, manifest)).await?;
             Ok((Arc::new(index), bytes))
         })
     }

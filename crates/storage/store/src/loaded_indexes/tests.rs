@@ -35,7 +35,7 @@ fn index_of(numbers: std::ops::Range<i64>) -> Arc<KeyIndex> {
         missing_classes: 0,
     };
     let manifest = Manifest { blocks: numbers.map(meta).map(indexed).collect(), ..Manifest::default() };
-    Arc::new(KeyIndex::encode("keys/logs/a_1_2/manifests", manifest, Manifest::encode).0)
+    Arc::new(KeyIndex::encode("keys/logs/a_1_2/manifests", manifest).0)
 }
 
 proptest! {

@@ -59,10 +59,8 @@ impl Owner {
     }
 }
 
-fn documents(format_version: u32) -> Documents {
-    let bucket = Bucket::memory();
-    bucket.set_format_version(format_version, "");
-    Documents::open(&bucket, StateKind::AlertmanagerObjects)
+fn documents() -> Documents {
+    Documents::open(&Bucket::memory(), StateKind::AlertmanagerObjects)
 }
 
 async fn newest_format(documents: &Documents) -> Format {
@@ -72,7 +70,7 @@ async fn newest_format(documents: &Documents) -> Format {
 
 #[tokio::test]
 async fn writers_that_fall_behind_lose_nothing() {
-    let documents = documents(2);
+    let documents = documents();
     let mut owners = [(); 3].map(|()| Owner::new(&documents));
     let (mut random, mut expected, mut writer) = (StdRng::seed_from_u64(1), Vec::new(), 0);
     let mut journal_versions = 0;
@@ -81,8 +79,6 @@ async fn writers_that_fall_behind_lose_nothing() {
         if random.random_bool(if step % 500 < 100 { 0.5 } else { 0.01 }) {
             writer = random.random_range(0..owners.len());
         }
-        let has_journals = !(700..750).contains(&step);
-        documents.bucket().set_format_version(1 + u32::from(has_journals), "");
         let key = random.random_range(0..80).to_string();
         let change = if random.random_bool(0.2) {
             Record::deletion(&key)
@@ -93,7 +89,6 @@ async fn writers_that_fall_behind_lose_nothing() {
         apply(&mut expected, &change);
         assert_eq!(owners[writer].texts, expected, "step {step}");
         let format = newest_format(&documents).await;
-        assert!(format == Format::Whole || has_journals, "step {step}");
         journal_versions += usize::from(format == Format::Journal);
         if step % 25 == 0 {
             let content = documents.read(NAME).await.unwrap().unwrap().content;
@@ -104,10 +99,25 @@ async fn writers_that_fall_behind_lose_nothing() {
 }
 
 #[tokio::test]
+async fn a_large_collection_may_be_stored_as_an_ordinary_document() {
+    let documents = documents();
+    let mut stale = Owner::new(&documents);
+    let large = format!("a {}", "x".repeat(JOURNAL_BYTES_MIN));
+    stale.change(&record(&large)).await;
+    assert!(newest_format(&documents).await == Format::Journal);
+    let whole = documents::encode(Format::Whole, &serde_json::to_vec(&[large.as_str(), "b 1"]).unwrap());
+    assert!(documents.replace_with(NAME, 1, whole).await.unwrap());
+
+    stale.change(&record("c 2")).await;
+    assert_eq!(stale.texts, [large.as_str(), "b 1", "c 2"]);
+    assert!(newest_format(&documents).await == Format::Journal);
+}
+
+#[tokio::test]
 async fn ten_times_the_records_write_about_ten_times_the_bytes() {
     let mut written = Vec::new();
     for count in [200, 2000] {
-        let documents = documents(2);
+        let documents = documents();
         let mut collection = Collection::new(documents.clone(), NAME, Frame::JSON_LIST);
         let mut bytes = 0;
         for index in 0..count {
@@ -123,7 +133,7 @@ async fn ten_times_the_records_write_about_ten_times_the_bytes() {
 
 #[tokio::test]
 async fn a_journal_that_lacks_a_change_is_damaged() {
-    let documents = documents(2);
+    let documents = documents();
     let mut owner = Owner::new(&documents);
     for key in 0..4 {
         owner.change(&record(&format!("{key} {}", "x".repeat(JOURNAL_BYTES_MIN)))).await;
@@ -142,13 +152,12 @@ async fn the_stored_form_stays_readable() {
     let group = |namespace: &str, name: &str| Record::new(name, format!("- name: {name}\n")).under(namespace);
     let snapshot = journal::encode_snapshot(&frame, [group("a:\n", "one"), group("b:\n", "two")].iter());
     let change = journal::encode_change(7, &[group("a:\n", "three"), Record::deletion("two").under("b:\n")]);
-    let documents = documents(2);
+    let documents = documents();
     for ((version, golden), entry) in (7..).zip(golden).zip([snapshot, change]) {
         assert_eq!(documents::encode(Format::Journal, &entry), golden);
         documents.create(NAME, version, Bytes::from_static(golden)).await.unwrap();
         assert!(JournalEntry::decode(entry[..entry.len() - 1].to_vec().into()).is_err());
     }
-    documents.bucket().set_format_version(1, "");
     let document = documents.read(NAME).await.unwrap().unwrap();
     assert_eq!((document.version, &*document.content), (8, &b"a:\n- name: one\n- name: three\n"[..]));
 }
@@ -156,7 +165,7 @@ async fn the_stored_form_stays_readable() {
 #[tokio::test]
 async fn records_can_be_ordered_by_key_in_both_forms() {
     for padding in [String::new(), "x".repeat(JOURNAL_BYTES_MIN)] {
-        let documents = documents(2);
+        let documents = documents();
         let frame = Frame { is_ordered_by_key: true, ..Frame::JSON_LIST };
         let mut collection = Collection::new(documents.clone(), NAME, frame);
         for key in ["b", "c", "a"] {
@@ -173,7 +182,7 @@ async fn records_can_be_ordered_by_key_in_both_forms() {
 #[tokio::test]
 async fn a_collection_tells_whether_its_next_write_asks_for_all_records() {
     for (padding_bytes, is_journal) in [(0, false), (JOURNAL_BYTES_MIN, true)] {
-        let documents = documents(2);
+        let documents = documents();
         let [mut first, mut second] = [(); 2].map(|()| Owner::new(&documents));
         let text = format!("a {}", "x".repeat(padding_bytes));
         assert!(first.collection.needs_all_records());

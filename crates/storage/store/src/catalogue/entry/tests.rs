@@ -40,24 +40,30 @@ fn whole() -> (Header, Change) {
     (header, change)
 }
 
-/// An entry of version 2: the same with taken records.
+/// The same entry with taken records.
 fn with_taken() -> (Header, Change) {
     let (header, change) = whole();
     let taken = TakenRecords { writer: "cd".repeat(16), segment: 8, from: 1200, to: 1834, at_ns: 100 };
-    (Header { version: VERSION_WITH_TAKEN, ..header }, Change { taken: vec![taken], ..change })
+    (header, Change { taken: vec![taken], ..change })
 }
 
 #[test]
 fn the_encoding_matches_the_golden_file() {
-    for (file, (header, change)) in [(GOLDEN, whole()), (GOLDEN_2, with_taken())] {
-        let bytes = encode(&header, &change).unwrap();
-        if std::env::var_os("TREFOIL_WRITE_GOLDEN").is_some() {
-            std::fs::write(file, &bytes).unwrap();
-        }
-        let golden = std::fs::read(file).unwrap();
-        assert_eq!(String::from_utf8_lossy(&bytes), String::from_utf8_lossy(&golden));
-        assert_eq!(decode(&golden).unwrap(), (header, change));
+    let (header, change) = with_taken();
+    let bytes = encode(&header, &change).unwrap();
+    if std::env::var_os("TREFOIL_WRITE_GOLDEN").is_some() {
+        std::fs::write(GOLDEN_2, &bytes).unwrap();
     }
+    let golden = std::fs::read(GOLDEN_2).unwrap();
+    assert_eq!(String::from_utf8_lossy(&bytes), String::from_utf8_lossy(&golden));
+    assert_eq!(decode(&golden).unwrap(), (header, change));
+}
+
+#[test]
+fn version_1_stays_readable() {
+    let (header, change) = whole();
+    let golden = std::fs::read(GOLDEN).unwrap();
+    assert_eq!(decode(&golden).unwrap(), (Header { version: 1, ..header }, change));
 }
 
 /// The blocks of a part. The first two have replaced one block.
@@ -148,7 +154,7 @@ fn a_newer_version_is_not_reported_as_damage() {
     let text = String::from_utf8(encode(&header, &change).unwrap().to_vec()).unwrap();
     let body = &text[..text.rfind("{\"xxh3\"").unwrap()];
     let kind = |text: &str| decode(text.as_bytes()).unwrap_err().kind();
-    assert_eq!(kind(&seal(&body.replace("\"version\":1", "\"version\":4"))), base::ErrorKind::Invalid);
+    assert_eq!(kind(&seal(&body.replace("\"version\":2", "\"version\":4"))), base::ErrorKind::Invalid);
     assert_eq!(kind(&seal(&format!("{body}{{\"merged\":1}}\n"))), base::ErrorKind::Invalid);
     assert_eq!(kind(&text.replace("1881", "1882")), base::ErrorKind::Corrupt);
     assert_eq!(kind(&text[..text.len() - 1]), base::ErrorKind::Corrupt);

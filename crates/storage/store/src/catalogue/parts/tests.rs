@@ -9,7 +9,7 @@ use model::{LabelsRef, RowColumns, RowRef, Signal, Tenant, TimeRange};
 use rand::rngs::StdRng;
 use rand::{RngExt as _, SeedableRng as _};
 use std::collections::BTreeSet;
-use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicUsize, Ordering};
 use wal::Position;
 
 const DAYS: i64 = 6;
@@ -29,7 +29,6 @@ struct World {
     clock: Clock,
     nodes: Vec<Catalogue>,
     maintainer: Arc<AtomicUsize>,
-    all_read_parts: Arc<AtomicBool>,
     /// Whether all nodes are compactors. The maintainer leads them, and the days move when it changes.
     is_divided: bool,
     expected: Vec<BlockMeta>,
@@ -52,7 +51,6 @@ impl World {
             clock: Clock::manual(Clock::System.now_ns() + DAY_NS),
             nodes: Vec::new(),
             maintainer: Arc::default(),
-            all_read_parts: Arc::new(AtomicBool::new(true)),
             expected: Vec::new(),
             made: 0,
             has_order: true,
@@ -78,14 +76,14 @@ impl World {
     }
 
     async fn start(&self, at: usize) -> Catalogue {
-        let (maintainer, all_read_parts) = (self.maintainer.clone(), self.all_read_parts.clone());
+        let maintainer = self.maintainer.clone();
         let (is_divided, leader) = (self.is_divided, maintainer.clone());
         let policy = PartPolicy {
             shares_maintenance: Arc::new(move || is_divided),
             held_days: Arc::new(move |_| {
                 Some(Rank { index: (at + leader.load(Ordering::Relaxed)) % 3, count: 3 })
             }),
-            all_read_parts: Some(Arc::new(move || all_read_parts.load(Ordering::Relaxed))),
+            may_begin_parts: true,
             leads: Arc::new(move || maintainer.load(Ordering::Relaxed) == at),
             large_blocks: 10,
             part_blocks: 3,
@@ -96,6 +94,12 @@ impl World {
             open(&self.bucket.reconnect(), &format!("{at}-{}", self.made), &self.clock).with_policy(policy);
         node.open_recent().await.unwrap();
         node
+    }
+
+    fn set_may_begin_parts(&mut self, may_begin_parts: bool) {
+        for node in &mut self.nodes {
+            node.policy.may_begin_parts = may_begin_parts;
+        }
     }
 
     fn complete_nodes(&self) -> Vec<bool> {
@@ -537,17 +541,16 @@ async fn the_maintaining_node_puts_lost_parts_back_and_deletes_unused_ones() {
 }
 
 #[tokio::test]
-async fn no_part_is_written_while_a_server_may_not_read_it() {
+async fn a_command_writes_parts_only_if_the_catalogue_has_some() {
     let mut world = World::new().await;
-    // In the end the catalogue keeps its last snapshot, because one without parts would make all nodes read all blocks.
-    for (may_write, has_parts) in [(false, false), (true, true), (false, true)] {
-        world.all_read_parts.store(may_write, Ordering::Relaxed);
+    for (may_begin_parts, has_parts) in [(false, false), (true, true), (false, true)] {
+        world.set_may_begin_parts(may_begin_parts);
         let before = world.part_keys().await;
         for number in 0..20 {
             world.flush(0, tenant(number), (number * HOUR_NS, number * HOUR_NS)).await;
         }
         world.pass(11 * MINUTE_NS).await;
-        assert_eq!(world.part_keys().await != before, may_write);
+        assert_eq!(world.part_keys().await != before, has_parts);
         let (_, snapshot) = world.snapshots().await.pop().unwrap();
         assert_eq!(
             decode(&snapshot).err().map(|error| error.kind()),
@@ -560,8 +563,10 @@ async fn no_part_is_written_while_a_server_may_not_read_it() {
 
 #[tokio::test]
 async fn a_snapshot_without_parts_is_not_read_again() {
-    let world = World::large().await;
-    world.all_read_parts.store(false, Ordering::Relaxed);
+    let mut world = World::large().await;
+    // A writer that knows of no parts and may not begin any lists all blocks in its snapshot.
+    world.nodes[0].policy.may_begin_parts = false;
+    world.nodes[0].log.lock().await.days = StoredDays::default();
     let (writer, reader) = (&world.nodes[0], &world.nodes[1]);
     writer.commit(&Change::default()).await.unwrap();
     assert!(writer.write_snapshot(&mut *writer.log.lock().await, &writer.state()).await.unwrap());

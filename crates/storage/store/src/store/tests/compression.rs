@@ -16,18 +16,16 @@ fn versions(setup: &TestSetup, folder: &str) -> Vec<u32> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn records_are_compressed_from_format_version_3_on_in_segments_that_earlier_releases_refuse() {
-    let (setup, text) = (TestSetup::new(), "GET /cart 200 ".repeat(5000));
-    setup.bucket.set_format_version(2, "");
+async fn records_are_compressed_in_segments_of_version_3() {
+    let setup = TestSetup::new();
+    let text = "GET /cart 200 ".repeat(5000);
     let store = setup.open().await;
     push(&store, "a", &[(1, &text)]).await;
-    let before_bytes = store.engine.wal.usage().bytes;
-    assert!(before_bytes > 70_000);
+    assert!(store.engine.wal.usage().bytes < 1000);
+    assert_eq!(versions(&setup, "logs"), [3]);
 
-    setup.bucket.set_format_version(3, "");
-    push(&store, "a", &[(2, &text)]).await;
-    assert!(store.engine.wal.usage().bytes - before_bytes < 1000);
-    assert_eq!(versions(&setup, "logs"), [1, 3]);
+    // Stored logs also have large records that are not compressed.
+    store.engine.wal.append(batch("a", &[(2, &text)]).bytes().clone()).await.unwrap();
     kill(store).await;
 
     let store = setup.open().await;

@@ -220,22 +220,6 @@ async fn rows_with_equal_times_keep_their_order_beside_a_later_block() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn blocks_wait_until_all_servers_can_read_them() {
-    let setup = setup();
-    setup.bucket.set_format_version(1, "");
-    let store = Store::open(Signal::Line, setup.shared()).await.unwrap();
-    store.started().await.unwrap();
-    flush_block(&store, true).await;
-    setup.clock.advance(DAY_NS);
-    assert!(!compacted(&store).await.is_dense);
-    setup.bucket.set_format_version(2, "");
-    assert!(compacted(&store).await.is_dense);
-    setup.bucket.set_format_version(1, "");
-    store.delete(deletion("secret")).await.unwrap();
-    assert!(!only_block(&store).is_dense, "an older server has joined");
-}
-
-#[tokio::test(flavor = "multi_thread")]
 async fn the_setting_and_retention_leave_blocks_alone() {
     for (after_ns, retention_days, is_dense) in [(0, 30, false), (DAY_NS, 2, false), (DAY_NS, 3, true)] {
         let mut setup = setup();

@@ -66,7 +66,7 @@ impl Cluster {
         shared.config = Arc::new(config);
         shared.part_policy =
             PartPolicy { large_blocks: 16, part_blocks: 3, snapshot_entries: 4, ..PartPolicy::default() };
-        let division = Division::new(Arc::new(move |_| ranks.lock()[at]), self.setup.bucket.clone());
+        let division = Division::new(Arc::new(move |_| ranks.lock()[at]));
         let store = Store::open(Signal::Line, shared.with_division(division)).await.unwrap();
         store.started().await.unwrap();
         store
@@ -233,16 +233,6 @@ async fn each_compactor_loads_and_compacts_its_share_of_the_days_also_after_a_re
     }
     assert_eq!(cluster.maintain().await, [share; COMPACTORS]);
     cluster.check(COMPACTORS, "").await;
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn the_leader_does_all_work_until_the_format_version_rises() {
-    let setup = TestSetup::new();
-    setup.bucket.set_format_version(3, "");
-    let cluster = Cluster::new(setup).await;
-    cluster.pass(DAY_NS - 5 * HOUR_NS).await;
-    assert_eq!(cluster.maintain().await, [DAYS as usize, 0, 0, 0]);
-    cluster.stores[0].compact_now().await.unwrap();
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -340,7 +340,7 @@ async fn spans_that_were_indexed_without_periods_are_indexed_once_more() {
         old.blocks.iter_mut().for_each(|block| block.missing_classes |= crate::loaded_indexes::PERIOD_KEYS);
         old.parts.clear();
         setup.bucket.delete(&name).await.unwrap();
-        setup.bucket.put(&name, old.encode_v1().into()).await.unwrap();
+        setup.bucket.put(&name, old.encode().into()).await.unwrap();
     }
     let store = open().await;
     let running =

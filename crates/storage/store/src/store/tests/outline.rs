@@ -70,8 +70,7 @@ async fn a_store_reads_all_parts_only_when_it_maintains_them() {
     use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
     let setup = TestSetup::new();
     kill(started_from_outline(&setup).await).await;
-    let policy =
-        PartPolicy { all_read_parts: Some(Arc::new(|| true)), large_blocks: 0, ..PartPolicy::default() };
+    let policy = PartPolicy { may_begin_parts: true, large_blocks: 0, ..PartPolicy::default() };
     let writer = Catalogue::new(setup.bucket.clone(), Signal::Line, "w".to_owned(), setup.clock.clone());
     let writer = writer.with_policy(policy);
     for _ in 0..OUTLINE_ENTRIES + 1 {
@@ -80,7 +79,7 @@ async fn a_store_reads_all_parts_only_when_it_maintains_them() {
     let maintains = Arc::new(AtomicBool::new(false));
     let shared = maintains.clone();
     let rank_for = Arc::new(move |_: &str| shared.load(Relaxed).then_some(crate::Rank::ALONE));
-    let shared = setup.shared().with_division(crate::Division::new(rank_for, setup.bucket.clone()));
+    let shared = setup.shared().with_division(crate::Division::new(rank_for));
     let store = Store::open(Signal::Line, shared).await.unwrap();
     store.started().await.unwrap();
     assert_eq!(texts(&store).await, ["old"]);

@@ -1,4 +1,4 @@
-//! Blocks of spans with time slices, alone and mixed with blocks that older releases read.
+//! Blocks of spans with time slices, alone and mixed with blocks that have none.
 
 use super::*;
 use crate::block::{Block, Layout};
@@ -54,6 +54,10 @@ async fn open(setup: &TestSetup) -> Store {
 async fn flush(store: &Store, batch: Batch) {
     assert_eq!(store.append(batch).await.unwrap().rejected, []);
     store.flush(None).await.unwrap();
+}
+
+fn force_layout(store: &Store, layout: Option<Layout>) {
+    *store.engine.forced_layout.lock() = layout;
 }
 
 async fn open_blocks(store: &Store) -> Vec<Arc<Block>> {
@@ -112,16 +116,16 @@ async fn a_trace_is_read_from_one_page_without_filters() {
 }
 
 #[tokio::test]
-async fn slices_are_written_only_if_all_servers_read_them() {
+async fn a_compaction_gives_slices_to_blocks_without_them() {
     let setup = TestSetup::new();
     let store = open(&setup).await;
-    setup.bucket.set_format_version(1, "");
+    force_layout(&store, Some(Layout::ByStream));
     for traces in [0..2, 2..4] {
         flush(&store, batch_of(traces, 0)).await;
     }
     store.compact().await.unwrap();
     assert_eq!(layouts(&store).await, [Layout::ByStream]);
-    setup.bucket.set_format_version(2, "");
+    force_layout(&store, None);
     flush(&store, batch_of(4..6, 0)).await;
     assert_eq!(layouts(&store).await, [Layout::ByStream, Layout::TimeSlices]);
     store.compact().await.unwrap();
@@ -170,12 +174,12 @@ async fn flushes_and_compactions_of_both_layouts_keep_the_rows_of_a_naive_store(
             let first = random.random_range(100..400);
             let batch = batch_of(first..first + random.random_range(1..140), random.random_range(0..2));
             let writes_slices = random.random_bool(0.7);
-            setup.bucket.set_format_version(1 + u32::from(writes_slices), "");
+            force_layout(&store, (!writes_slices).then_some(Layout::ByStream));
             twin.append(batch.clone()).await.unwrap();
             flush(&store, batch).await;
-            // Compactions never meet a block above the version.
+            // Until the first block has slices, compactions write none either.
             has_slices |= writes_slices;
-            setup.bucket.set_format_version(1 + u32::from(has_slices), "");
+            force_layout(&store, (!has_slices).then_some(Layout::ByStream));
             if random.random_bool(0.4) {
                 store.compact().await.unwrap();
             }

@@ -94,7 +94,7 @@ impl TestServer {
         for signal in Signal::ALL {
             let store = store::Store::open(
                 signal,
-                shared.clone().with_division(store::Division::new(Arc::new(|_| None), bucket.clone())),
+                shared.clone().with_division(store::Division::new(Arc::new(|_| None))),
             )
             .await
             .unwrap();
