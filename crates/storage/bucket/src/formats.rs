@@ -1,33 +1,39 @@
-//! The stored formats that an earlier release cannot read or would ignore, and the gate that keeps them out of the bucket until the
-//! format version allows them (`docs/internals/design/compatibility.md`).
+//! The gate that keeps a stored format out of the bucket until the format version allows it, so that the previous release can
+//! still run (`docs/internals/design/compatibility.md`).
 //!
-//! To add a format, add one row to the table below. A writer that can fall back to an older format checks [`Bucket::may_write`] first.
-//! Independently of that, the bucket rejects any object with the row's signature until the format is allowed.
+//! To add a format that the previous release cannot read or would ignore, declare a [`StoredFormat`] and add it to `GATED_FORMATS`.
+//! A writer that can fall back to an older format checks [`Bucket::may_write`] first. Independently of that, the bucket rejects any
+//! object with the format's signature until the format is allowed.
 
 use crate::Bucket;
 use base::{Error, Result};
 use parking_lot::RwLock;
 
-/// The format version of the releases that have none of the formats in the table.
-pub const OLDEST_VERSION: u32 = 1;
+/// The oldest format version that this release writes. It reads all earlier ones, and its first start raises them to this one.
+pub const OLDEST_VERSION: u32 = 4;
+
+/// The formats that need a version above [`OLDEST_VERSION`]. A version that has been released gets no further formats.
+const GATED_FORMATS: &[StoredFormat] = &[];
+
+/// The newest format version that this release reads.
+pub const NEWEST_VERSION: u32 = newest_version(GATED_FORMATS);
 
 const BLOCK_SUFFIX: &str = ".block";
 
-/// The newest format version that this release reads.
-pub const NEWEST_VERSION: u32 = {
-    let (mut newest, mut at) = (OLDEST_VERSION, 0);
-    while at < StoredFormat::ALL.len() {
-        if StoredFormat::ALL[at].version() > newest {
-            newest = StoredFormat::ALL[at].version();
-        }
-        at += 1;
-    }
-    newest
-};
+/// A format that may be written only from a certain format version on.
+#[derive(Clone, Copy, Debug)]
+pub struct StoredFormat {
+    /// The format version from which it may be written.
+    pub version: u32,
+    /// Its name in messages, in the plural.
+    pub name: &'static str,
+    /// How the bucket recognizes its objects.
+    pub signature: Signature,
+}
 
 /// How to recognize that an object uses a format.
-#[derive(Clone, Copy)]
-enum Signature {
+#[derive(Clone, Copy, Debug)]
+pub enum Signature {
     /// The object is below this top-level folder of the bucket.
     Folder(&'static str),
     /// Data in this format begins with these bytes.
@@ -36,64 +42,10 @@ enum Signature {
     Embedded,
 }
 
-macro_rules! stored_formats {
-    ($($format:ident: $version:literal, $name:literal, $signature:expr;)*) => {
-        /// A format that needs a format version above the oldest.
-        #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-        pub enum StoredFormat {
-            $(#[doc = concat!("The format of ", $name, ".")] $format,)*
-        }
-
-        impl StoredFormat {
-            /// All formats.
-            pub const ALL: &[Self] = &[$(Self::$format,)*];
-
-            /// The format version from which it may be written.
-            pub const fn version(self) -> u32 {
-                match self { $(Self::$format => $version,)* }
-            }
-
-            /// Its name in messages, in the plural.
-            pub fn name(self) -> &'static str {
-                match self { $(Self::$format => $name,)* }
-            }
-
-            fn signature(self) -> Signature {
-                use Signature::{Embedded, Folder, Magic};
-                match self { $(Self::$format => $signature,)* }
-            }
-        }
-    };
-}
-
-// A version that has been released gets no further rows.
-stored_formats! {
-    TimeSlices: 2, "blocks with time slices", Magic(b"TRFB\x02");
-    DensePages: 2, "dense pages", Embedded;
-    CatalogueParts: 2, "catalogue parts", Magic(br#"{"format":"trefoil catalogue","version":3,"#);
-    Journals: 2, "journals", Magic(b"trefoil document 2 ");
-    RestrictedTokens: 2, "restricted tokens", Embedded;
-    Owners: 2, "objects with an access policy", Embedded;
-    IngestRules: 2, "masks and other stored ingest rules", Folder("ingest-rules");
-    Pins: 2, "pins", Folder("pins");
-    PushgatewayGroups: 2, "Pushgateway groups", Folder("pushgateway");
-    CompressedBatches: 3, "compressed batches", Embedded;
-    CompactManifests: 4, "compact manifests of key indexes", Magic(b"TFM\x02");
-    DividedMaintenance: 4, "several compactors for one signal", Embedded;
-}
-
 impl StoredFormat {
-    /// The folder in the root of the bucket that only this format uses.
-    pub fn folder(self) -> Option<&'static str> {
-        match self.signature() {
-            Signature::Folder(folder) => Some(folder),
-            Signature::Magic(_) | Signature::Embedded => None,
-        }
-    }
-
     /// Whether the object with `content`, whose `name` is relative to the root of the bucket, shows this format.
     fn is_shown_by(self, name: &str, content: &[u8]) -> bool {
-        match self.signature() {
+        match self.signature {
             // A tenant with the same name as the folder keeps its blocks there too.
             Signature::Folder(folder) => {
                 name.split('/').next() == Some(folder) && !name.ends_with(BLOCK_SUFFIX)
@@ -104,13 +56,35 @@ impl StoredFormat {
     }
 }
 
-/// The format version in force, and the advice to a client whose request needs a higher one.
+const fn newest_version(mut formats: &[StoredFormat]) -> u32 {
+    let mut newest = OLDEST_VERSION;
+    while let [format, rest @ ..] = formats {
+        if format.version > newest {
+            newest = format.version;
+        }
+        formats = rest;
+    }
+    newest
+}
+
+/// Decides which formats may be written to a bucket.
 #[derive(Debug)]
-pub(crate) struct FormatGate(RwLock<(u32, String)>);
+pub(crate) struct FormatGate(RwLock<GateState>);
+
+#[derive(Debug)]
+struct GateState {
+    /// The formats whose signatures each new object is checked for.
+    formats: &'static [StoredFormat],
+    /// The format version in force.
+    version: u32,
+    /// Advice to a client whose request needs a higher version.
+    advice: String,
+}
 
 impl Default for FormatGate {
     fn default() -> Self {
-        Self(RwLock::new((NEWEST_VERSION, String::new())))
+        let state = GateState { formats: GATED_FORMATS, version: NEWEST_VERSION, advice: String::new() };
+        Self(RwLock::new(state))
     }
 }
 
@@ -118,12 +92,14 @@ impl Bucket {
     /// Allows only the formats up to `version`. `advice` is appended to the error for newer formats. Until the first call, all formats are
     /// allowed.
     pub fn set_format_version(&self, version: u32, advice: &str) {
-        *self.inner.format_gate.0.write() = (version, advice.to_owned());
+        let mut gate = self.inner.format_gate.0.write();
+        gate.version = version;
+        gate.advice = advice.to_owned();
     }
 
     /// Whether the format version allows `format`.
     pub fn may_write(&self, format: StoredFormat) -> bool {
-        format.version() <= self.inner.format_gate.0.read().0
+        format.version <= self.inner.format_gate.0.read().version
     }
 
     /// Checks that the format version allows `format`.
@@ -131,14 +107,13 @@ impl Bucket {
     /// # Errors
     /// [`base::ErrorKind::Unavailable`] with the way to raise the version.
     pub fn check_format(&self, format: StoredFormat) -> Result<()> {
-        let (version, advice) = &*self.inner.format_gate.0.read();
-        if format.version() <= *version {
+        let gate = self.inner.format_gate.0.read();
+        if format.version <= gate.version {
             return Ok(());
         }
         Err(Error::unavailable(format!(
-            "{} need format version {}, but the cluster has version {version}; {advice}",
-            format.name(),
-            format.version()
+            "{} need format version {}, but the cluster has version {}; {}",
+            format.name, format.version, gate.version, gate.advice
         )))
     }
 
@@ -146,7 +121,8 @@ impl Bucket {
     pub(crate) fn check_formats_of(&self, name: &str, content: &[u8]) -> Result<()> {
         let path = format!("{}{name}", self.prefix);
         let name = path.strip_prefix(self.inner.changes.root()).unwrap_or(&path);
-        let mut shown = StoredFormat::ALL.iter().filter(|format| format.is_shown_by(name, content));
+        let formats = self.inner.format_gate.0.read().formats;
+        let mut shown = formats.iter().filter(|format| format.is_shown_by(name, content));
         shown.try_for_each(|format| self.check_format(*format))
     }
 }
@@ -156,27 +132,44 @@ mod tests {
     use super::*;
     use base::metrics::Registry;
 
+    const EXAMPLE_FORMATS: &[StoredFormat] = &[
+        StoredFormat { version: 5, name: "notes", signature: Signature::Folder("notes") },
+        StoredFormat { version: 6, name: "round blocks", signature: Signature::Magic(b"TRFB\x09") },
+        StoredFormat { version: 5, name: "thin pages", signature: Signature::Embedded },
+    ];
+
+    #[test]
+    fn the_newest_version_is_the_highest_of_any_format() {
+        assert_eq!(newest_version(&[]), OLDEST_VERSION);
+        assert_eq!(newest_version(EXAMPLE_FORMATS), 6);
+    }
+
     #[tokio::test]
     async fn a_writer_that_does_not_ask_is_rejected_until_the_version_rises() {
-        let (directory, mut config) = (tempfile::tempdir().unwrap(), config::Config::default());
+        let directory = tempfile::tempdir().unwrap();
+        let mut config = config::Config::default();
         config.common.path_prefix = directory.path().display().to_string();
-        config.common.storage.object_store.storage_prefix = "pins".to_owned();
+        config.common.storage.object_store.storage_prefix = "notes".to_owned();
         let bucket = Bucket::open(&config, &Registry::default()).unwrap();
-        let pins = bucket.with_prefix("pins").unwrap();
-        let block = || bytes::Bytes::from_static(b"TRFB\x02\0\0\0");
+        bucket.inner.format_gate.0.write().formats = EXAMPLE_FORMATS;
+        let notes = bucket.with_prefix("notes").unwrap();
+        let block = || bytes::Bytes::from_static(b"TRFB\x09\0\0\0");
 
-        bucket.set_format_version(1, "upgrade node-2");
+        bucket.set_format_version(4, "upgrade node-2");
         assert_eq!(
-            pins.create("acme/1", "[]".into()).await.unwrap_err().to_string(),
-            "pins need format version 2, but the cluster has version 1; upgrade node-2"
+            notes.create("acme/1", "[]".into()).await.unwrap_err().to_string(),
+            "notes need format version 5, but the cluster has version 4; upgrade node-2"
         );
         assert!(bucket.put("acme/traces/1.block", block()).await.is_err());
         assert_eq!(bucket.list("").await.unwrap(), []);
-        bucket.put("acme/pins/1.block", "TRFB\x01".into()).await.unwrap();
-        bucket.put("pins/day/1.block", "TRFB\x01".into()).await.unwrap();
+        bucket.put("acme/notes/1.block", "TRFB\x01".into()).await.unwrap();
+        bucket.put("notes/day/1.block", "TRFB\x01".into()).await.unwrap();
 
-        bucket.set_format_version(2, "");
-        assert!(pins.create("acme/1", "[]".into()).await.unwrap());
+        bucket.set_format_version(5, "");
+        assert!(notes.create("acme/1", "[]".into()).await.unwrap());
+        assert!(bucket.put("acme/traces/1.block", block()).await.is_err());
+
+        bucket.set_format_version(6, "");
         bucket.put("acme/traces/1.block", block()).await.unwrap();
     }
 }

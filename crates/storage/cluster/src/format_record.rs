@@ -2,9 +2,6 @@
 
 use serde::{Deserialize, Serialize};
 
-/// The format version of the last releases that neither store nor publish one.
-pub const UNSTORED_VERSION: u32 = 2;
-
 /// The part of a member's record about formats.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FormatRecord {

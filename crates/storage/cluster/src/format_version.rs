@@ -3,7 +3,8 @@
 //!
 //! Every node keeps the highest version that it has found in the bucket, in its data directory or in the
 //! record of a member. The version rises once no older release has been a member for 24 hours. There is no
-//! coordinator: whichever node first sees that wait end stores the next version.
+//! coordinator: whichever node first sees that wait end stores the next version. A version below the oldest
+//! one that this release writes is raised to that one at once.
 //!
 //! Each second, `look` advances the wait (`follow_members`), reads or stores the version in the bucket when
 //! that is due (`sync`), and passes the result on (`publish`).
@@ -20,9 +21,9 @@ use crate::view::View;
 use base::metrics::{Gauge, Metric, Registry};
 use base::unit::{MINUTE_NS, go_duration_text};
 use base::{Error, ErrorKind, Result};
-use bucket::formats::StoredFormat;
+use bucket::formats::OLDEST_VERSION;
 use bucket::{Bucket, RepairKind};
-use decision::{Evidence, older_members};
+use decision::{first_version, older_members};
 use model::BoxFuture;
 use parking_lot::Mutex;
 use std::path::{Path, PathBuf};
@@ -44,25 +45,14 @@ const TICK: Duration = Duration::from_secs(1);
 const LIST_INTERVAL: Duration = Duration::from_secs(3600);
 /// Time after a failed request before the next attempt.
 const RETRY_PAUSE: Duration = Duration::from_secs(60);
-/// The retry pause while no version is known to be stored. It is short because requests may be waiting for
-/// the version.
+/// The retry pause while the version in force is not known to be stored. It is short because requests may be
+/// waiting for that.
 const FIRST_RETRY_PAUSE: Duration = Duration::from_secs(2);
 /// Timeout for the bucket requests in one check.
 const BUCKET_TIMEOUT: Duration = Duration::from_secs(5);
 /// Maximum number of nodes that a sentence names.
 const NAMES_MAX: usize = 5;
 const RAISE: &str = "`trefoil cluster raise-format`";
-
-/// The signs that earlier starts have left in the data directory.
-#[derive(Clone, Copy, Debug, Default)]
-pub struct DiskTraces {
-    /// The format version of the newest release that has used the data directory, inferred without the note
-    /// file; `None` if the directory is new.
-    pub version: Option<u32>,
-    /// Whether the directory was last used by a release of the oldest format version, which does not update
-    /// the note file.
-    pub was_rolled_back: bool,
-}
 
 /// The format version as one node knows it.
 #[derive(Clone, Debug)]
@@ -77,8 +67,6 @@ pub struct FormatStatus {
     pub outlook: String,
     /// A sentence about members that cannot read the version in force.
     pub problem: Option<String>,
-    /// A sentence about members that ignore protective settings.
-    pub note: Option<String>,
 }
 
 /// Tracks the format version on this node, and tells the bucket which formats may be written.
@@ -98,10 +86,6 @@ pub struct FormatVersion {
 struct State {
     /// Highest version that the bucket has had.
     stored: Option<u32>,
-    /// The version in force while none is known to be stored.
-    inferred: u32,
-    /// The version that the data directory shows; `None` if it is new.
-    disk: Option<u32>,
     wait: Wait,
     /// Monotonic time up to which `wait` is counted.
     counted_ns: i64,
@@ -110,6 +94,18 @@ struct State {
     /// No request is made before this time.
     retry_at: Instant,
     has_failed: bool,
+}
+
+impl State {
+    /// The version in force. This release writes its oldest version also before the bucket has accepted it.
+    fn version(&self) -> u32 {
+        self.stored.unwrap_or(OLDEST_VERSION).max(OLDEST_VERSION)
+    }
+
+    /// Whether the bucket is known to have the version in force.
+    fn is_stored(&self) -> bool {
+        self.stored >= Some(OLDEST_VERSION)
+    }
 }
 
 impl FormatVersion {
@@ -122,23 +118,20 @@ impl FormatVersion {
         bucket: &'a Bucket,
         members: &'a Members,
         directory: &'a Path,
-        traces: DiskTraces,
         registry: &'a Registry,
     ) -> BoxFuture<'a, Result<Arc<Self>>> {
         Box::pin(async move {
             let (own, note_path, clock) = (members.own(), directory.join(NOTE_FILE), bucket.clock());
             let (note, reads) = (Note::read(&note_path), own.reads_format());
-            let is_upgraded = note.as_ref().map_or(traces.version.is_some(), |note| note.reads < reads);
+            let is_upgraded = note.as_ref().is_some_and(|note| note.reads < reads);
             let here = note.as_ref().filter(|note| note.bucket == place(bucket));
             let mut wait = here.filter(|note| note.reads == reads).map(|note| note.wait).unwrap_or_default();
-            if is_upgraded || traces.was_rolled_back {
+            if is_upgraded {
                 let now_ns = clock.now_ns();
                 wait = wait.advanced(0, reads, members.view().members(), now_ns).restarted(now_ns);
             }
             let state = State {
                 stored: here.and_then(|note| note.stored),
-                inferred: reads,
-                disk: note.as_ref().map_or(traces.version, |note| note.stored.or(note.disk)),
                 wait,
                 counted_ns: clock.monotonic_ns(),
                 list_at: Instant::now(),
@@ -156,7 +149,6 @@ impl FormatVersion {
                 written: tokio::sync::Mutex::new(note),
                 in_force: registry.gauge(&VERSION, &["in_force"]),
             });
-            this.infer(None);
             this.look().await?;
             Ok(this)
         })
@@ -167,8 +159,7 @@ impl FormatVersion {
         Box::pin(async move {
             let mut warned = None;
             loop {
-                let FormatStatus { problem, note, .. } = self.status();
-                let warning = problem.or(note);
+                let warning = self.status().problem;
                 if let Some(text) = warning.as_ref().filter(|_| warning != warned) {
                     tracing::warn!("{text}");
                 }
@@ -203,24 +194,22 @@ impl FormatVersion {
         })
     }
 
-    /// Whether the bucket is known to have a version.
+    /// Whether the bucket is known to have the version in force.
     pub fn is_stored(&self) -> bool {
-        self.state.lock().stored.is_some()
+        self.state.lock().is_stored()
     }
 
     /// The version, and what follows from it for the current members.
     pub fn status(&self) -> FormatStatus {
         let (view, newest) = (self.members.view(), self.reads);
-        let (stored, inferred, left_ns) = {
-            let state = self.state.lock();
-            (state.stored, state.inferred, state.wait.in_whole_minutes().left_ns())
-        };
-        let version = stored.unwrap_or(inferred);
+        let state = self.state.lock();
+        let version = state.version();
+        let is_stored = state.is_stored();
+        let left_ns = state.wait.in_whole_minutes().left_ns();
+        drop(state);
         let older = names(older_members(view.members(), newest));
         let outlook = match &older {
-            _ if stored.is_none() => {
-                "it is not stored yet, because the bucket has not accepted it".to_owned()
-            }
+            _ if !is_stored => "it is not stored yet, because the bucket has not accepted it".to_owned(),
             _ if version >= newest => "it is the newest that this node reads".to_owned(),
             Some(names) => format!(
                 "it does not rise while an older release is on {names}; finish the upgrade, and wait for 24 hours or run {RAISE}"
@@ -230,19 +219,15 @@ impl FormatVersion {
                 go_duration_text(left_ns.max(MINUTE_NS))
             ),
         };
-        let running_below =
-            |version| names(older_members(view.members(), version).filter(|older| older.is_healthy));
-        let problem = running_below(version).map(|names| {
+        let running_below = older_members(view.members(), version).filter(|older| older.is_healthy);
+        let problem = names(running_below).map(|names| {
             format!(
-                "an older release runs on {names}, and cannot read format version {version}, so its answers and alerts may be wrong \
-                 and it applies no masks; upgrade or stop it"
+                "an older release runs on {names}, and cannot read format version {version}, so its answers and alerts may be wrong; \
+                 upgrade or stop it"
             )
         });
-        let note = running_below(StoredFormat::IngestRules.version()).map(|names| {
-            format!("the older release on {names} ignores masks, other ingest rules and access policies in the configuration")
-        });
         let rises_in_ns = (version < newest && older.is_none()).then_some(left_ns);
-        FormatStatus { version, newest, rises_in_ns, outlook, problem, note }
+        FormatStatus { version, newest, rises_in_ns, outlook, problem }
     }
 
     /// Updates the state from the other members, and synchronizes it with the bucket when due.
@@ -275,8 +260,9 @@ impl FormatVersion {
         now >= state.retry_at && (now >= state.list_at || (is_waiting && state.wait.left_ns() == 0))
     }
 
-    /// Reads the version from the bucket. Then stores the first version if there is none, restores one that
-    /// the bucket has lost, or stores the newest one if the wait has ended.
+    /// Reads the version from the bucket. Then stores the first version if there is none, raises one that
+    /// this release cannot write, restores one that the bucket has lost, or stores the newest one if the wait
+    /// has ended.
     async fn sync(&self) -> Result<()> {
         // The known version is read before the listing, so that a version which a member stores during the listing is not
         // mistaken for a lost one.
@@ -285,6 +271,7 @@ impl FormatVersion {
         self.learn(found);
         match known.max(found) {
             Some(version) if version > self.reads => return Ok(()),
+            Some(version) if version < OLDEST_VERSION => self.store(OLDEST_VERSION).await?,
             Some(version) if Some(version) > found => {
                 if stored::write(&self.bucket, version, &self.release).await? {
                     self.bucket.note_repair(RepairKind::Cluster, &stored::object_name(version));
@@ -292,14 +279,8 @@ impl FormatVersion {
             }
             Some(_) => {}
             None => {
-                let folders = stored::document_folders(&self.bucket).await?;
-                // The version is read again, because the folders may come from a node that has started at the same time. Such a
-                // node stores its version before it creates any of them.
-                self.learn(stored::read(&self.bucket).await?);
-                let stored = self.state.lock().stored;
-                if stored.is_none() {
-                    self.store(self.infer(Some(folders))).await?;
-                }
+                let version = first_version(self.members.view().members());
+                self.store(version).await?;
             }
         }
         let has_waited = self.state.lock().wait.left_ns() == 0;
@@ -313,7 +294,7 @@ impl FormatVersion {
             // During an outage, attempts cost no request and need no pause. The outage has been logged already.
             Err(_) if self.bucket.outage().is_some() => {}
             Err(error) => {
-                let pause = if state.stored.is_some() { RETRY_PAUSE } else { FIRST_RETRY_PAUSE };
+                let pause = if state.is_stored() { RETRY_PAUSE } else { FIRST_RETRY_PAUSE };
                 state.retry_at = Instant::now() + pause;
                 if !state.has_failed {
                     tracing::warn!(%error, "cannot read or store the format version; will try again");
@@ -344,20 +325,6 @@ impl FormatVersion {
         Ok(())
     }
 
-    /// Decides on the version of an installation that has stored none, and returns it.
-    fn infer(&self, folders: Option<Vec<String>>) -> u32 {
-        let (view, mut state) = (self.members.view(), self.state.lock());
-        let others = view.members().iter().filter(|status| !view.is_own(&status.member.name));
-        let evidence = Evidence {
-            others: others.map(|status| status.member.clone()).collect(),
-            disk: state.disk,
-            folders,
-            has_missing_disks: !view.missing_disks().is_empty(),
-        };
-        state.inferred = evidence.first_version(self.reads).min(self.reads);
-        state.inferred
-    }
-
     /// Passes the state on to the gate, the metric, the other members and the disk.
     async fn publish(&self) {
         let mut written = self.written.lock().await;
@@ -365,14 +332,8 @@ impl FormatVersion {
         self.bucket.set_format_version(version, &outlook);
         self.in_force.set(f64::from(version));
         let note = {
-            let State { stored, disk, wait, .. } = *self.state.lock();
-            Note {
-                bucket: place(&self.bucket),
-                stored,
-                disk,
-                reads: self.reads,
-                wait: wait.in_whole_minutes(),
-            }
+            let State { stored, wait, .. } = *self.state.lock();
+            Note { bucket: place(&self.bucket), stored, reads: self.reads, wait: wait.in_whole_minutes() }
         };
         let (release, reads) = (self.release.clone(), self.reads);
         let record = Some(FormatRecord { release, reads, stored: note.stored, wait: note.wait });

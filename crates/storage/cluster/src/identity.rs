@@ -118,15 +118,6 @@ impl Identity {
         self.id.is_some()
     }
 
-    /// Newest format version of a sender that does not report it. Releases of the oldest version do not name
-    /// the prefix of their bucket.
-    pub fn implied_format_version(&self) -> u32 {
-        match self.place.prefix {
-            Some(_) => crate::format_record::UNSTORED_VERSION,
-            None => bucket::formats::OLDEST_VERSION,
-        }
-    }
-
     /// Whether this node is the first one of the cluster.
     pub fn is_new(&self) -> bool {
         self.is_new

@@ -1,12 +1,11 @@
 //! The format version in a bucket or a backup, and the note about it in the data directory (`docs/internals/format/cluster.md`).
 
-use super::decision::USAGE_FOLDER;
 use crate::checked_json;
 use crate::format_record::Wait;
 use base::{Error, ErrorKind, Result};
 use bucket::Bucket;
-use bucket::formats::{NEWEST_VERSION, OLDEST_VERSION, StoredFormat};
-use model::{BoxFuture, Signal};
+use bucket::formats::{NEWEST_VERSION, OLDEST_VERSION};
+use model::BoxFuture;
 use serde::{Deserialize, Serialize};
 use std::path::Path;
 
@@ -31,8 +30,6 @@ pub struct Note {
     pub bucket: String,
     /// Highest version that this bucket has had.
     pub stored: Option<u32>,
-    /// The version that the data directory showed before this release changed it.
-    pub disk: Option<u32>,
     /// Newest version that the release which wrote this note can read.
     pub reads: u32,
     pub wait: Wait,
@@ -63,6 +60,20 @@ pub async fn read(bucket: &Bucket) -> Result<Option<u32>> {
     Ok(bucket.list(PREFIX).await?.iter().filter_map(|object| version(&object.name)).max())
 }
 
+/// Like [`read`], but fails if this release cannot read that version.
+async fn read_supported(bucket: &Bucket) -> Result<Option<u32>> {
+    match read(bucket).await? {
+        Some(version) if version > NEWEST_VERSION => {
+            let text = format!(
+                "{} has format version {version}, but this program reads only up to version {NEWEST_VERSION}; use a newer release",
+                bucket.address()
+            );
+            Err(Error::new(ErrorKind::Conflict, text))
+        }
+        version => Ok(version),
+    }
+}
+
 /// Stores `version`, and records that `release` has stored it. Returns false if the version was stored
 /// already.
 pub async fn write(bucket: &Bucket, version: u32, release: &str) -> Result<bool> {
@@ -85,20 +96,10 @@ pub async fn release_of(bucket: &Bucket, version: u32) -> Option<String> {
 /// [`ErrorKind::Conflict`] if this release or the storage cannot take the formats of `from`; errors of both buckets.
 pub fn copy_version<'a>(from: &'a Bucket, to: &'a Bucket, is_storage: bool) -> BoxFuture<'a, Result<()>> {
     Box::pin(async move {
-        let (source, target) = (read(from).await?, read(to).await?);
-        for (bucket, version) in [(from, source), (to, target)] {
-            if let Some(version) = version.filter(|version| *version > NEWEST_VERSION) {
-                let text = format!(
-                    "{} has format version {version}, but this program reads only up to version {NEWEST_VERSION}; use a newer release",
-                    bucket.address()
-                );
-                return Err(Error::new(ErrorKind::Conflict, text));
-            }
-        }
-        // A storage without a version does not get the oldest one, because it may use later formats already.
-        let is_needed = |version: &u32| Some(*version) > target && (*version > OLDEST_VERSION || !is_storage);
-        let Some(version) = source.filter(is_needed) else { return Ok(()) };
-        if let Some(target) = target.filter(|_| is_storage) {
+        let source = read_supported(from).await?;
+        let target = read_supported(to).await?;
+        let Some(version) = source.filter(|version| Some(*version) > target) else { return Ok(()) };
+        if is_storage && let Some(target) = target {
             let text = format!(
                 "{} has format version {version}, but {} has version {target}; upgrade all its nodes, and run `trefoil cluster raise-format`",
                 from.address(),
@@ -111,45 +112,37 @@ pub fn copy_version<'a>(from: &'a Bucket, to: &'a Bucket, is_storage: bool) -> B
     })
 }
 
-/// Prepares `storage` for a restore of `backup` by `release`. A backup of an earlier release has no version, but may have any format
-/// of that release. So an empty storage gets the newest version, and one with a version accepts only the formats that it allows.
+/// Prepares `storage` for a restore of `backup` by `release`. The restore needs the version of the backup, and at least the oldest one
+/// that this release writes. A storage without a version gets that version. One with a lower version is not raised, because its
+/// servers may be older.
 ///
 /// # Errors
-/// The errors of [`copy_version`].
+/// [`ErrorKind::Conflict`] if this release or the storage cannot take the formats; errors of both buckets.
 pub fn prepare_restore<'a>(
     backup: &'a Bucket,
     storage: &'a Bucket,
     release: &'a str,
 ) -> BoxFuture<'a, Result<()>> {
     Box::pin(async move {
-        if read(backup).await?.is_none() && storage.folders().await?.is_empty() {
-            write(storage, NEWEST_VERSION, release).await?;
+        let needed = read_supported(backup).await?.unwrap_or(OLDEST_VERSION).max(OLDEST_VERSION);
+        let version = match read_supported(storage).await? {
+            Some(version) => version,
+            None => {
+                write(storage, needed, release).await?;
+                needed
+            }
+        };
+        let advice = "upgrade all its nodes, run `trefoil cluster raise-format`, and restore again";
+        if version < needed {
+            let text = format!(
+                "the restore needs format version {needed}, but {} has version {version}; {advice}",
+                storage.address()
+            );
+            return Err(Error::new(ErrorKind::Conflict, text));
         }
-        copy_version(backup, storage, true).await?;
-        if let Some(version) = read(storage).await? {
-            let advice = "upgrade all nodes, run `trefoil cluster raise-format`, and restore again";
-            storage.set_format_version(version, advice);
-        }
+        storage.set_format_version(version, advice);
         Ok(())
     })
-}
-
-/// Lists the folders in the root of `bucket`, from which its format version can be inferred. A folder is left out if its name
-/// indicates a format but it holds only blocks, because it then belongs to a tenant with that name.
-pub async fn document_folders(bucket: &Bucket) -> Result<Vec<String>> {
-    let mut folders = bucket.folders().await?;
-    let is_of_blocks = |folder: &String| Signal::ALL.iter().any(|signal| signal.name() == folder);
-    let signs: Vec<&str> =
-        StoredFormat::ALL.iter().filter_map(|format| format.folder()).chain([USAGE_FOLDER]).collect();
-    for sign in signs {
-        if let Some(at) = folders.iter().position(|folder| folder == sign) {
-            let below = bucket.with_prefix(sign)?.folders().await?;
-            if !below.is_empty() && below.iter().all(is_of_blocks) {
-                folders.remove(at);
-            }
-        }
-    }
-    Ok(folders)
 }
 
 /// Decodes `bytes` as an object and as a note, for the fuzz target.

@@ -1,12 +1,15 @@
-use super::decision::RISE_AFTER_NS;
 use super::*;
 use crate::member::{Member, Role};
 use base::Clock;
 use base::unit::{DAY_NS, HOUR_NS, SECOND_NS};
 use bucket::Connection;
+use bucket::formats::{Signature, StoredFormat};
 
 const GOLDEN_OBJECT: &[u8] = include_bytes!("format-version-1.txt");
 const GOLDEN_NOTE: &[u8] = include_bytes!("format-note-1.txt");
+/// A format of a later release.
+const NEXT_FORMAT: StoredFormat =
+    StoredFormat { version: 5, name: "examples", signature: Signature::Embedded };
 
 fn member(name: &str, reads: u32) -> Member {
     let record = FormatRecord { release: format!("0.{reads}.0"), reads, stored: None, wait: Wait::default() };
@@ -17,43 +20,16 @@ fn member(name: &str, reads: u32) -> Member {
     }
 }
 
-/// A member of a release that publishes only its protocol.
-fn earlier_member(name: &str, protocol: u32) -> Member {
-    Member { protocol, format: None, ..member(name, 0) }
-}
-
 fn status_of(member: Member, is_healthy: bool) -> MemberStatus {
     MemberStatus { member: Arc::new(member), is_healthy, heard_ns: 0, is_released: false }
 }
 
 #[test]
-fn the_first_version_follows_from_the_evidence() {
-    type Row = (&'static str, &'static [u32], Option<u32>, Option<&'static [&'static str]>, u32);
-    let rows: [Row; 12] = [
-        ("a new installation", &[], None, Some(&["cluster"]), 3),
-        ("a new disk without the bucket", &[], None, None, 1),
-        ("a disk of the oldest release", &[], Some(1), Some(&["catalogue"]), 1),
-        ("the same after an outage at the first start", &[], Some(1), Some(&["catalogue", "usage"]), 1),
-        ("a disk of a later release", &[], Some(2), Some(&["catalogue"]), 2),
-        ("the same without the bucket", &[], Some(2), None, 2),
-        ("a new disk beside later nodes", &[8, 8], None, None, 2),
-        ("an oldest node holds back all others", &[8, 4], Some(2), Some(&["pins"]), 1),
-        ("the last oldest node of a cluster that uses masks", &[8], Some(1), Some(&["ingest-rules"]), 2),
-        ("a new disk and the bucket of a later release", &[], None, Some(&["catalogue", "usage"]), 2),
-        ("a new disk and a bucket with pins", &[], None, Some(&["catalogue", "pins"]), 2),
-        ("a new disk and a bucket without signs", &[], None, Some(&["catalogue"]), 1),
-    ];
-    for (case, protocols, disk, folders, expected) in rows {
-        let evidence = Evidence {
-            others: protocols.iter().map(|protocol| Arc::new(earlier_member("b", *protocol))).collect(),
-            disk,
-            folders: folders.map(|folders| folders.iter().map(ToString::to_string).collect()),
-            has_missing_disks: false,
-        };
-        assert_eq!(evidence.first_version(3), expected, "{case}");
+fn the_first_version_is_the_newest_that_all_members_read() {
+    for (reads, expected) in [([5, 5], 5), ([5, 4], 4), ([5, 2], 4)] {
+        let members = reads.map(|reads| status_of(member("a", reads), false));
+        assert_eq!(first_version(&members), expected, "{reads:?}");
     }
-    let unflushed = Evidence { folders: Some(Vec::new()), has_missing_disks: true, ..Evidence::default() };
-    assert_eq!(unflushed.first_version(3), 1);
 }
 
 #[test]
@@ -70,7 +46,7 @@ fn the_wait_counts_the_time_without_an_older_member() {
         ("alone", HOUR_NS, vec![], 13),
         ("a suspended host", 30 * DAY_NS, vec![], 13),
         ("an older member", HOUR_NS, peer(2, start), 24),
-        ("an older member that is down", HOUR_NS, vec![status_of(earlier_member("b", 8), false)], 24),
+        ("an older member that is down", HOUR_NS, vec![status_of(member("b", 2), false)], 24),
         ("a new node", HOUR_NS, peer(3, start), 13),
         ("a node that has waited longer", HOUR_NS, peer(3, after(20, start)), 4),
         ("a node that has met an older one", HOUR_NS, peer(3, after(2, restarted)), 22),
@@ -107,13 +83,13 @@ impl Node {
         Self { name, bucket, directory: tempfile::tempdir().unwrap() }
     }
 
-    async fn start(&self, reads: u32, traces: DiskTraces) -> Result<Arc<FormatVersion>> {
+    async fn start(&self, reads: u32) -> Result<Arc<FormatVersion>> {
         let members = Members::new(member(self.name, reads), self.bucket.clock().clone());
-        FormatVersion::open(&self.bucket, &members, self.directory.path(), traces, &Registry::default()).await
+        FormatVersion::open(&self.bucket, &members, self.directory.path(), &Registry::default()).await
     }
 
     async fn restart(&self, reads: u32) -> Arc<FormatVersion> {
-        self.start(reads, DiskTraces::default()).await.unwrap()
+        self.start(reads).await.unwrap()
     }
 }
 
@@ -135,94 +111,123 @@ fn hear(format: &FormatVersion, other: &Members) {
 async fn a_future_version_rises_after_a_day_of_running_and_then_refuses_this_release() {
     let bucket = Bucket::memory();
     let node = Node::new("a", &bucket);
-    assert_eq!(node.restart(2).await.status().version, 2);
-    assert_eq!(pass_hours(&*node.restart(3).await, 20).await, 2);
+    assert_eq!(node.restart(4).await.status().version, 4);
+    assert_eq!(pass_hours(&*node.restart(5).await, 20).await, 4);
     // The rollback works, and the wait begins again after it.
-    assert_eq!(pass_hours(&*node.restart(2).await, 30).await, 2);
-    assert_eq!(pass_hours(&*node.restart(3).await, 12).await, 2);
+    assert_eq!(pass_hours(&*node.restart(4).await, 30).await, 4);
+    assert_eq!(pass_hours(&*node.restart(5).await, 12).await, 4);
     node.bucket.clock().advance(30 * DAY_NS);
-    let format = node.restart(3).await;
-    assert_eq!(pass_hours(&format, 11).await, 2, "the time in which the server was off does not count");
+    let format = node.restart(5).await;
+    assert_eq!(pass_hours(&format, 11).await, 4, "the time in which the server was off does not count");
     assert_eq!(format.status().rises_in_ns, Some(HOUR_NS));
-    assert_eq!(pass_hours(&format, 1).await, 3);
+    assert_eq!(pass_hours(&format, 1).await, 5);
 
-    let expected = "the cluster has format version 3, but this release, 0.2.0, reads only up to version 2; install 0.3.0 or later.";
-    let error = Node::new("b", &bucket).start(2, DiskTraces::default()).await.err().unwrap().to_string();
+    let expected = "the cluster has format version 5, but this release, 0.4.0, reads only up to version 4; install 0.5.0 or later.";
+    let error = Node::new("b", &bucket).start(4).await.err().unwrap().to_string();
     assert!(error.starts_with(expected), "{error}");
     node.bucket.set_connection(Connection::Hangs);
-    let error = node.start(2, DiskTraces::default()).await.err().unwrap().to_string();
-    assert!(error.contains("has format version 3"), "the note stands in for the bucket: {error}");
+    let error = node.start(4).await.err().unwrap().to_string();
+    assert!(error.contains("has format version 5"), "the note stands in for the bucket: {error}");
 }
 
 #[tokio::test(start_paused = true)]
 async fn the_command_waits_only_for_older_nodes_that_run() {
     let bucket = Bucket::memory();
-    let (old, new) = (Node::new("old", &bucket).restart(2).await, Node::new("new", &bucket).restart(3).await);
+    let (old, new) = (Node::new("old", &bucket).restart(4).await, Node::new("new", &bucket).restart(5).await);
     hear(&new, &old.members);
     let error = new.raise().await.unwrap_err();
     assert!(
-        error.to_string().starts_with("an older release runs on old, and cannot read format version 3"),
+        error.to_string().starts_with("an older release runs on old, and cannot read format version 5"),
         "{error}"
     );
-    assert_eq!(admit(&new.members.view(), "old", 2).ok(), Some(()));
+    assert_eq!(admit(&new.members.view(), "old", 4).ok(), Some(()));
 
-    assert_eq!(pass_hours(&new, 30).await, 2, "it is down, but still a member");
+    assert_eq!(pass_hours(&new, 30).await, 4, "it is down, but still a member");
     assert!(new.status().outlook.contains("an older release is on old;"));
-    assert_eq!(new.raise().await.unwrap(), 3);
-    let error = admit(&new.members.view(), "old", 2).unwrap_err();
+    assert_eq!(new.raise().await.unwrap(), 5);
+    let error = admit(&new.members.view(), "old", 4).unwrap_err();
     assert_eq!(error.kind(), ErrorKind::Conflict);
     assert!(
-        error.to_string().ends_with("reads only up to version 2; upgrade this node to 0.3.0 or later"),
+        error.to_string().ends_with("reads only up to version 4; upgrade this node to 0.5.0 or later"),
         "{error}"
     );
 
     old.bucket.set_connection(Connection::Hangs);
     hear(&old, &new.members);
-    assert!(old.run().await.to_string().contains("has format version 3"), "a running node stops");
+    assert!(old.run().await.to_string().contains("has format version 5"), "a running node stops");
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_member_that_cannot_read_the_version_gets_no_work_and_is_a_problem() {
     let node = Node::new("a", &Bucket::memory());
-    let format = node.restart(2).await;
-    hear(&format, &Members::new(earlier_member("later", 8), Clock::System));
+    let format = node.restart(5).await;
+    hear(&format, &Members::new(member("same", 5), Clock::System));
     assert_eq!((format.members.with_role(Role::Ruler).len(), format.status().problem), (2, None));
-    hear(&format, &Members::new(earlier_member("oldest", 4), Clock::System));
+    hear(&format, &Members::new(member("older", 4), Clock::System));
     assert_eq!(format.members.with_role(Role::Ruler).len(), 2);
-    assert!(format.status().problem.unwrap().starts_with("an older release runs on oldest,"));
+    assert!(format.status().problem.unwrap().starts_with("an older release runs on older,"));
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_first_start_raises_a_lower_version_at_once_but_only_to_the_oldest_that_it_writes() {
+    for (version, reads) in [(1, 4), (3, 4), (3, 5)] {
+        let bucket = Bucket::memory();
+        stored::write(&bucket, version, "0.1.0").await.unwrap();
+        let format = Node::new("a", &bucket).restart(reads).await;
+        assert_eq!(format.status().version, 4);
+        assert_eq!(stored::read(&bucket).await.unwrap(), Some(4));
+        assert_eq!(format.members.own().format.as_ref().unwrap().stored, Some(4), "the members learn it");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_lower_version_is_raised_when_the_bucket_returns() {
+    let bucket = Bucket::memory();
+    stored::write(&bucket, 3, "0.1.0").await.unwrap();
+    let node = Node::new("a", &bucket);
+    let note = Note { bucket: place(&node.bucket), stored: Some(3), reads: 4, wait: Wait::default() };
+    note.write(&node.directory.path().join(NOTE_FILE)).unwrap();
+    node.bucket.set_connection(Connection::Hangs);
+    let format = node.restart(4).await;
+    assert_eq!(format.status().version, 4);
+    assert!(!format.is_stored());
+
+    node.bucket.set_connection(Connection::Works);
+    assert_eq!(pass_hours(&format, 3).await, 4);
+    assert!(format.is_stored());
+    assert_eq!(stored::read(&bucket).await.unwrap(), Some(4));
+    assert!(node.bucket.repairs().is_empty());
 }
 
 #[tokio::test(start_paused = true)]
 async fn the_version_outlasts_an_outage_and_the_loss_of_its_object() {
     let bucket = Bucket::memory();
-    let (node, oldest) = (Node::new("a", &bucket), DiskTraces { version: Some(1), was_rolled_back: true });
-    node.bucket.set_connection(Connection::Hangs);
-    node.start(2, oldest).await.unwrap();
-    node.bucket.set_connection(Connection::Works);
-    // The first start has given the disk the signs of a later release.
-    let format = node.start(2, DiskTraces { version: Some(2), was_rolled_back: false }).await.unwrap();
-    assert_eq!(pass_hours(&format, 3).await, 1);
-    assert_eq!(stored::read(&bucket).await.unwrap(), Some(1));
-    assert!(!node.bucket.may_write(StoredFormat::Pins));
-    assert_eq!(
-        node.start(2, oldest).await.unwrap().status().rises_in_ns,
-        Some(RISE_AFTER_NS),
-        "after a rollback"
-    );
+    let node = Node::new("a", &bucket);
+    node.restart(4).await;
+    let format = node.restart(5).await;
+    assert!(!node.bucket.may_write(NEXT_FORMAT));
     format.raise().await.unwrap();
-    assert!(node.bucket.may_write(StoredFormat::Pins));
+    assert!(node.bucket.may_write(NEXT_FORMAT));
 
     let stranger = Node::new("b", &bucket);
     stranger.bucket.set_connection(Connection::Hangs);
-    let told = stranger.restart(2).await;
-    assert!(!stranger.bucket.may_write(StoredFormat::Pins));
+    let told = stranger.restart(5).await;
+    assert!(!stranger.bucket.may_write(NEXT_FORMAT));
     hear(&told, &format.members);
     told.look().await.unwrap();
-    assert!(stranger.bucket.may_write(StoredFormat::Pins));
+    assert!(stranger.bucket.may_write(NEXT_FORMAT));
 
-    bucket.delete(&stored::object_name(2)).await.unwrap();
-    assert_eq!(pass_hours(&format, 1).await, 2);
-    assert_eq!((stored::read(&bucket).await.unwrap(), node.bucket.repairs().len()), (Some(2), 1));
+    bucket.delete(&stored::object_name(5)).await.unwrap();
+    assert_eq!(pass_hours(&format, 1).await, 5);
+    assert_eq!((stored::read(&bucket).await.unwrap(), node.bucket.repairs().len()), (Some(5), 1));
+}
+
+async fn bucket_with(version: Option<u32>) -> Bucket {
+    let bucket = Bucket::memory();
+    if let Some(version) = version {
+        stored::write(&bucket, version, "0.1.0").await.unwrap();
+    }
+    bucket
 }
 
 #[tokio::test]
@@ -232,7 +237,6 @@ async fn copies_take_the_version_along() {
         (None, None, true, Ok(None)),
         (Some(1), None, false, Ok(Some(1))),
         (Some(2), Some(1), false, Ok(Some(2))),
-        (Some(1), None, true, Ok(None)),
         (Some(2), None, true, Ok(Some(2))),
         (Some(1), Some(2), true, Ok(Some(2))),
         (Some(2), Some(1), true, Err("raise-format")),
@@ -240,12 +244,8 @@ async fn copies_take_the_version_along() {
         (Some(2), Some(900), true, Err("use a newer release")),
     ];
     for (source, target, is_storage, expected) in rows {
-        let (from, to) = (Bucket::memory(), Bucket::memory());
-        for (bucket, version) in [(&from, source), (&to, target)] {
-            if let Some(version) = version {
-                stored::write(bucket, version, "0.1.0").await.unwrap();
-            }
-        }
+        let from = bucket_with(source).await;
+        let to = bucket_with(target).await;
         let copied = copy_version(&from, &to, is_storage).await;
         match expected {
             Ok(version) => {
@@ -257,28 +257,27 @@ async fn copies_take_the_version_along() {
 }
 
 #[tokio::test]
-async fn a_backup_without_a_version_is_restored_only_where_its_formats_are_allowed() {
-    let (backup, empty, upgraded) = (Bucket::memory(), Bucket::memory(), Bucket::memory());
-    prepare_restore(&backup, &empty, "0.1.0").await.unwrap();
-    assert_eq!(stored::read(&empty).await.unwrap(), Some(bucket::formats::NEWEST_VERSION));
-
-    stored::write(&upgraded, 1, "0.1.0").await.unwrap();
-    prepare_restore(&backup, &upgraded, "0.1.0").await.unwrap();
-    let error = upgraded.put("acme/day/1.block", "TRFB\x02".into()).await.unwrap_err();
-    assert!(error.to_string().ends_with("and restore again"), "{error}");
-}
-
-#[tokio::test]
-async fn the_blocks_of_a_tenant_are_no_sign_of_a_release() {
-    let (bucket, signal) = (Bucket::memory(), model::Signal::ALL[0].name());
-    for name in [
-        format!("pushgateway/{signal}/day/1.block"),
-        format!("pins/{signal}/day/1.block"),
-        "pins/acme/1".to_owned(),
-    ] {
-        bucket.put(&name, "a".into()).await.unwrap();
+async fn a_restore_needs_at_least_the_oldest_version_that_this_release_writes() {
+    let rows = [
+        // The versions of backup and storage, the storage's version afterwards, and the refusal.
+        (None, None, Some(4), None),
+        (Some(2), None, Some(4), None),
+        (Some(2), Some(4), Some(4), None),
+        (Some(2), Some(3), Some(3), Some("the restore needs format version 4")),
+        (None, Some(1), Some(1), Some("the restore needs format version 4")),
+        (Some(900), None, None, Some("use a newer release")),
+        (Some(4), Some(900), Some(900), Some("use a newer release")),
+    ];
+    for (of_backup, of_storage, afterwards, refusal) in rows {
+        let backup = bucket_with(of_backup).await;
+        let storage = bucket_with(of_storage).await;
+        let prepared = prepare_restore(&backup, &storage, "0.4.0").await;
+        match refusal {
+            None => prepared.unwrap(),
+            Some(text) => assert!(prepared.unwrap_err().to_string().contains(text), "{text}"),
+        }
+        assert_eq!(stored::read(&storage).await.unwrap(), afterwards, "{of_backup:?} {of_storage:?}");
     }
-    assert_eq!(stored::document_folders(&bucket).await.unwrap(), ["pins"]);
 }
 
 #[tokio::test]
@@ -298,8 +297,5 @@ async fn golden_files_stay_readable() {
     let file = tempfile::NamedTempFile::new().unwrap();
     std::fs::write(file.path(), GOLDEN_NOTE).unwrap();
     let note = Note::read(file.path()).unwrap();
-    assert_eq!(
-        (note.stored, note.disk, note.reads, note.wait.left_ns()),
-        (Some(1), Some(1), 2, 23 * HOUR_NS)
-    );
+    assert_eq!((note.stored, note.reads, note.wait.left_ns()), (Some(1), 2, 23 * HOUR_NS));
 }

@@ -9,7 +9,7 @@ use std::fmt;
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Place {
     bucket: String,
-    /// Earlier releases do not report the prefix.
+    /// `None` in a stored note or record that does not name it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub prefix: Option<String>,
     /// The bucket from which the node's cluster is moving, and which other nodes may still have in their

@@ -6,8 +6,9 @@ use super::gossiping::{Gossiping, TICK, address};
 use base::Clock;
 use base::metrics::Registry;
 use bucket::Bucket;
+use bucket::formats::OLDEST_VERSION;
 use cluster::format_record::{FormatRecord, Wait};
-use cluster::format_version::{DiskTraces, FormatVersion};
+use cluster::format_version::FormatVersion;
 use cluster::member::{Member, Role};
 use cluster::memory_network::MemoryNetwork;
 use std::sync::Arc;
@@ -16,8 +17,8 @@ use tempfile::TempDir;
 const NODES: usize = 3;
 const STEPS: usize = 12;
 /// The format versions that the two releases read.
-const OLD: u32 = 2;
-const NEW: u32 = 3;
+const OLD: u32 = OLDEST_VERSION;
+const NEW: u32 = OLD + 1;
 
 struct Process {
     reads: u32,
@@ -100,9 +101,7 @@ impl Deployment {
             let mut node =
                 Gossiping::join(own, NODES, &self.network, self.bucket.reconnect(), &self.clock).await?;
             let (directory, registry) = (self.directories[number].path(), Registry::default());
-            let traces = DiskTraces::default();
-            let format =
-                FormatVersion::open(&node.bucket, &node.members, directory, traces, &registry).await?;
+            let format = FormatVersion::open(&node.bucket, &node.members, directory, &registry).await?;
             let followed = format.clone();
             node.spawn(async move { drop(followed.run().await) });
             node.activate().await;
