@@ -6,7 +6,7 @@
 //! reader: reads the mark, or creates it with new random digits; then lists. The listing holds while the mark is the same.
 //! ```
 //!
-//! Older releases, and a writer that crashes between its two steps, leave the mark unchanged. So cached listings also expire.
+//! A writer that crashes between its two steps leaves the mark unchanged. So cached listings also expire.
 //!
 //! The nodes of a cluster use [`ChangeCounters`] among themselves. While the counters reflect all changes, a node defers deleting the mark.
 //! It performs the deletion as soon as any server may depend on the mark.
@@ -278,7 +278,6 @@ impl Bucket {
             OtherServers::None => (self.read_mark(QUIET_MARK_AGE).await, ALONE_LISTING_AGE),
             OtherServers::Announcing => match self.coverage() {
                 Some(Coverage::Complete) => (self.read_mark(QUIET_MARK_AGE).await, COUNTED_LISTING_AGE),
-                Some(Coverage::OlderMember) => (self.read_mark(shared_mark_age).await, LISTING_PAUSE),
                 Some(Coverage::SilentMember) | None => {
                     (self.read_mark(shared_mark_age).await, CLUSTER_LISTING_AGE)
                 }

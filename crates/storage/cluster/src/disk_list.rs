@@ -64,8 +64,6 @@ pub struct DiskList {
     bucket: Bucket,
     clock: Clock,
     local: LocalList,
-    /// Whether this node knows the other servers on the bucket as members.
-    has_cluster: bool,
     state: Mutex<State>,
     /// Number of searches for unknown ingesters that have begun. `finished_search` is the number of the last
     /// one that succeeded.
@@ -126,18 +124,11 @@ impl DiskList {
             local: LocalList::new(&bucket),
             bucket,
             clock,
-            has_cluster: true,
             state,
             searches,
             finished_search,
             has_search_failed,
         }
-    }
-
-    /// Sets whether this node is a member of a cluster. The default is true.
-    #[must_use]
-    pub fn with_cluster(self, has_cluster: bool) -> Self {
-        Self { has_cluster, ..self }
     }
 
     /// The bucket that has the list.
@@ -352,9 +343,6 @@ impl DiskList {
         // being lost.
         let (view, own, before) = (members.view(), members.own(), members.announced_disks());
         let mut objects = self.list().await?;
-        if !self.has_cluster {
-            self.note_unmarked_releases(&objects, &own.disk, members);
-        }
         self.complete_releases(&objects, members).await;
         self.withdraw_loss_report(&objects, &own.disk).await;
         let told = view.members().iter().flat_map(|status| &status.member.released);
@@ -374,9 +362,7 @@ impl DiskList {
             membership.forget_disks(|disk| assumed.contains(disk) || is_withdrawn(disk));
             membership.add_disks(disks, now_ns);
         });
-        // A node of an older release deletes objects without leaving a mark.
-        let leave_marks = view.members().iter().all(|status| status.member.tells_reach());
-        let is_lost = |disk: &&Disk| leave_marks && objects.has_lost(disk) && !assumed.contains(disk);
+        let is_lost = |disk: &&Disk| objects.has_lost(disk) && !assumed.contains(disk);
         let mut has_lost_own = false;
         for disk in before.iter().filter(is_lost) {
             // A healthy peer restores its own announcement. If this node's current one is lost, the caller is
@@ -388,18 +374,6 @@ impl DiskList {
             }
         }
         Ok(Listing { has_own: objects.has(&own.disk), has_lost_own, removed: removed(members, &objects) })
-    }
-
-    /// Treats the vanished object of a server with an older Trefoil version as a release of its disk, because such a server
-    /// writes no release mark. Without a cluster, the only sign of that version is that the object has no reaches. The disk
-    /// stays missing until the caller has read the catalogue.
-    fn note_unmarked_releases(&self, objects: &Objects, own_disk: &str, members: &Members) {
-        let known = self.state.lock().known.clone().unwrap_or_default();
-        for (disk, reaches) in known.values() {
-            if reaches.is_empty() && *disk.id != *own_disk && objects.has_lost(disk) {
-                self.tell_release(disk, members);
-            }
-        }
     }
 
     /// Writes a vanished announcement again. That counts as a repair, unless its node's record says that it
@@ -464,13 +438,9 @@ impl DiskList {
     /// Stops waiting for the rows of `disk`, and gossips that it is released. If the release mark is not in
     /// the bucket, the next reading of the list writes it.
     pub fn release(&self, disk: &Disk, members: &Members) {
-        self.tell_release(disk, members);
-        members.release(&disk.node, &disk.id);
-    }
-
-    fn tell_release(&self, disk: &Disk, members: &Members) {
         self.state.lock().releases.insert(disk.id.clone(), (disk.number, self.clock.now_ns()));
         members.update_own(|own| own.released.extend([(disk.id.clone(), disk.number)]));
+        members.release(&disk.node, &disk.id);
     }
 
     /// Removes the disk `id`, whose rows are all flushed or given up as lost. Announcements after `number`
@@ -492,7 +462,7 @@ impl DiskList {
 /// wait for.
 fn removed(members: &Members, objects: &Objects) -> Vec<(Arc<str>, Arc<str>)> {
     let (view, announced) = (members.view(), members.announced_disks());
-    let silent = view.ingesters().filter(|status| !status.is_healthy && status.member.reports());
+    let silent = view.ingesters().filter(|status| !status.is_healthy);
     let silent = silent.map(|status| (status.member.name.clone(), status.member.disk_id()));
     let missing = view.missing_disks().iter().map(|disk| (disk.node.clone(), disk.id.clone()));
     // An ingester announces its disk before it acknowledges any row, so a disk without an announcement has no rows to wait for.

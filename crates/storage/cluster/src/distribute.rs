@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! batch ─▶ split by leader ─┬▶ this node:  its store is called
-//!                           └▶ other node: operation `append`
+//!                           └▶ other node: operation `append_part`
 //! ```
 //!
 //! A node that is unreachable or accepts no rows is skipped at once, and the next in rank gets the batch. If
@@ -22,14 +22,13 @@ mod widths;
 
 pub use owner::OwnerAppend;
 pub use relay::Relay;
-pub use service::{AppendPartService, AppendService};
+pub use service::AppendPartService;
 
 use crate::ring::{Token, token};
 use crate::suspects::Suspects;
 use crate::transport::{MESSAGE_BYTES_MAX, Request, Transport};
 use crate::view::{View, ViewReceiver};
 use base::{Error, ErrorKind, Pool, Result};
-use bucket::formats::StoredFormat;
 use futures_util::future::{Either, join_all, select};
 use model::batch::Compression;
 use model::{Ack, Append, Batch, BoxFuture, RejectedStream};
@@ -39,13 +38,9 @@ use std::time::Duration;
 use tokio::time::{Instant, timeout, timeout_at};
 use widths::Widths;
 
-/// Name of the operation that appends a batch. Nodes that speak only version 1 of the protocol get this one.
-pub const APPEND: &str = "append";
 /// Name of the operation that appends a part of a push, with the metadata that the ingester needs for its
 /// limits.
 pub const APPEND_PART: &str = "append_part";
-/// First version of the protocol with [`APPEND_PART`].
-const PART_PROTOCOL: u32 = 2;
 
 /// Time after which a batch also goes to the next ingester.
 const SECOND_TRY_AFTER: Duration = Duration::from_secs(1);
@@ -217,19 +212,10 @@ impl Inner {
             let member = member.ok_or_else(|| Error::unavailable(format!("ingester {name} has left")))?;
             let mut rejected: Vec<RejectedStream> = Vec::new();
             for chunk in batch.chunks(MESSAGE_BYTES_MAX - part::HEADER_BYTES_MAX) {
-                let encoded = if push.view.allows(StoredFormat::CompressedBatches)
-                    && push.view.reads_stored_formats(member)
-                {
-                    chunk.batch.compress(&self.pool, Compression::Small).await?
-                } else {
-                    chunk.batch.bytes().clone()
-                };
-                let (operation, body) = match member.protocol {
-                    PART_PROTOCOL.. => (APPEND_PART, part::encode(&encoded, &batch)),
-                    _ => (APPEND, encoded),
-                };
+                let compressed = chunk.batch.compress(&self.pool, Compression::Small).await?;
+                let body = part::encode(&compressed, &batch);
                 let timeout = push.deadline.saturating_duration_since(Instant::now());
-                let request = Request { operation, body, timeout };
+                let request = Request { operation: APPEND_PART, body, timeout };
                 let answer = self.transport.send(&member.address, request).await?;
                 rejected.extend(rejected_in_whole(ack::decode(&answer)?, &chunk.positions));
             }

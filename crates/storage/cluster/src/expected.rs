@@ -5,7 +5,7 @@
 //! with its roles replaces it, or an operator forgets it. The record also has the retention settings of each
 //! compactor, so that they still count while the compactor is down.
 //!
-//! Each node writes its own entry. The others write it for a node that runs an older release, or cannot write to the bucket. A node
+//! Each node writes its own entry. The others write it for a node that cannot write to the bucket. A node
 //! acts on its conclusions before they are stored, so that neither an outage nor a full disk holds them up.
 
 mod roster;
@@ -46,7 +46,7 @@ const PAUSE_MAX: Duration = Duration::from_secs(30);
 pub struct PeerRetention {
     /// Name of the compactor.
     pub node: Arc<str>,
-    /// Digest and content of its settings. `None` if it runs an older release, or has not stored them yet.
+    /// Digest and content of its settings. `None` if it has not stored them yet.
     pub settings: Option<DigestedSettings>,
     /// Whether the compactor has left gracefully, so that its settings stop counting after a while.
     pub has_left: bool,

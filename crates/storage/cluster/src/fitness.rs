@@ -72,8 +72,8 @@ fn fit_peers(view: &View) -> impl Iterator<Item = &Arc<Member>> {
 pub fn unreadiness(view: &View) -> Option<String> {
     let own = &view.member(view.own_name())?.member;
     let unfitness = own.unfitness.as_ref().filter(|unfitness| !unfitness.withdrawn_roles.is_empty())?;
-    let is_replaced = own.roles.iter().all(|role| *role == Role::Ingester)
-        && fit_peers(view).any(|peer| peer.is_ready || !peer.reports());
+    let is_replaced =
+        own.roles.iter().all(|role| *role == Role::Ingester) && fit_peers(view).any(|peer| peer.is_ready);
     is_replaced.then(|| format!("this node is unfit: {}", unfitness.reason))
 }
 

@@ -19,7 +19,6 @@
 mod block_caches;
 mod copied_streams;
 mod count;
-mod earlier_release;
 mod entries;
 mod follow;
 mod message;
@@ -32,7 +31,6 @@ pub use block_caches::share_block_caches;
 pub use count::{COUNT, CountService};
 pub use entries::{CATCH_UP, CatchUpService, OUTLINE, OutlineService};
 pub use follow::{FOLLOW, FollowAll, FollowService};
-pub(crate) use message::decode_logs;
 pub use message::decode_untrusted;
 pub use service::{LogsService, RecentService, StreamsService};
 
@@ -197,12 +195,7 @@ impl Peers for Gatherer {
                     join_all(targets.iter().map(|target| peer_query.fetch_streams(target, &query))).await;
                 for (target, answer) in targets.iter().zip(answers) {
                     let answer = peer_query.accept(target, answer, |streams| &streams.logs)?;
-                    let mut streams = answer.map(|answer| answer.streams).unwrap_or_default();
-                    if query.arrived_within_ns.is_some() {
-                        // An earlier release ignores `arrived_within_ns` and lists all its streams. Its runs
-                        // have row counts, which identifies them.
-                        streams.retain(|(_, runs)| runs.iter().all(|run| run.rows == 0));
-                    }
+                    let streams = answer.map(|answer| answer.streams).unwrap_or_default();
                     match target.source {
                         model::RecentSource::Own => found.streams.extend(streams),
                         model::RecentSource::Copies(_) => copies.add(streams),

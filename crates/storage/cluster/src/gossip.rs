@@ -1,7 +1,7 @@
 //! Carries the messages of [`membership`](crate::membership) to other nodes, and discovers the first peers.
 //!
 //! Each message says which cluster its sender belongs to. Nodes of another cluster are rejected with the
-//! reason.
+//! reason, and so are nodes of a release that is too old.
 //!
 //! Once a second, `begin_round` starts an `exchange` with a few members. The caller sends a digest of its
 //! records. The peer replies with the records that the caller lacks, and the names of those that it wants
@@ -12,6 +12,7 @@ mod bucket_probes;
 mod change_counters;
 mod metrics;
 mod notices;
+mod outdated_peers;
 mod second_cluster;
 mod start;
 mod upkeep;
@@ -34,6 +35,7 @@ use bytes::Bytes;
 use futures_util::future::{BoxFuture, join_all};
 pub use metrics::MemberMetrics;
 pub use notices::Notices;
+use outdated_peers::OutdatedPeers;
 use parking_lot::Mutex;
 use rand::seq::IteratorRandom as _;
 use serde::{Deserialize, Serialize};
@@ -45,8 +47,6 @@ use tokio::time::Instant;
 /// Name of the operation by which nodes exchange what they know.
 pub const OPERATION: &str = "gossip";
 
-/// First version of the protocol in which nodes keep a presence record and answer [`Message::Notices`].
-const PRESENCE_PROTOCOL: u32 = 6;
 /// Timeout for one gossip request.
 const CALL_TIMEOUT: Duration = Duration::from_secs(3);
 /// Timeout for notifying all other members that this node is leaving.
@@ -75,6 +75,7 @@ pub struct Gossip {
     /// The error from the last check of the bucket's id, if that id was not this cluster's.
     id_conflict: Mutex<Option<String>>,
     presence: Presence,
+    outdated_peers: OutdatedPeers,
     join_addresses: JoinAddresses,
     contacts: Mutex<BTreeMap<String, Contact>>,
     /// The record of another process that has this node's name, if one was found. A change wakes
@@ -139,9 +140,9 @@ struct SenderInfo {
     cluster: Identity,
     name: Arc<str>,
     incarnation: u64,
-    /// Newest format version that it reads. Nodes of an older release do not report it.
+    /// Newest format version that it reads. It is 0 if the node is so outdated that it names none.
     #[serde(default)]
-    reads_format: Option<u32>,
+    reads_format: u32,
 }
 
 impl Gossip {
@@ -157,6 +158,7 @@ impl Gossip {
         Arc::new(Self {
             presence: Presence::new(bucket.clone(), members.clone()),
             id_conflict: Mutex::default(),
+            outdated_peers: OutdatedPeers::default(),
             members,
             transport,
             identity: Mutex::new(identity),
@@ -236,13 +238,15 @@ impl Gossip {
 
     /// Records whether nodes that this node has never reached may be accepting rows. Soon after a start, any
     /// unreached node may. Later, such nodes would find this side's disks in the bucket, so they can accept
-    /// rows only as the majority.
+    /// rows only as the majority. An outdated node is no member, but may always accept rows.
     fn note_strangers(&self) {
         let (view, contacts) = (self.members.view(), self.contacts());
         let is_member = |address: &str| view.members().iter().any(|status| status.member.address == address);
         let unreached =
             contacts.iter().filter(|(address, contact)| contact.answer.is_err() && !is_member(address));
-        let may_have_strangers = if self.announced_at.lock().elapsed() < UNSETTLED_TIME {
+        let may_have_strangers = if !self.outdated_peers.refusals().is_empty() {
+            true
+        } else if self.announced_at.lock().elapsed() < UNSETTLED_TIME {
             view.members().len() == 1 || unreached.count() > 0
         } else {
             unreached.filter(|(_, contact)| !contact.is_refused).count() > view.members().len()
@@ -377,12 +381,11 @@ impl Gossip {
 
     fn speaker(&self) -> SenderInfo {
         let own = self.members.own();
-        let reads_format = Some(own.reads_format());
         SenderInfo {
             cluster: self.identity(),
             name: own.name.clone(),
             incarnation: own.incarnation,
-            reads_format,
+            reads_format: own.reads_format(),
         }
     }
 
@@ -396,7 +399,7 @@ impl Gossip {
         let sent_ns = self.members.clock().monotonic_ns();
         let answer: Answer = decode(&self.transport.send(address, request).await?)?;
         let round_trip = RoundTrip { sent_ns, answered_ns: self.members.clock().monotonic_ns() };
-        self.check(&answer.from)?;
+        self.check(&answer.from, Some(&answer.reply.news))?;
         if let Some(reading) = answer.clock {
             let SenderInfo { name, incarnation, .. } = &answer.from;
             self.members.clock_readings().note(name, *incarnation, reading, round_trip);
@@ -404,19 +407,27 @@ impl Gossip {
         Ok(answer)
     }
 
-    fn check(&self, speaker: &SenderInfo) -> Result<()> {
-        let identity = self.identity();
-        identity.check(&self.members.own().name, &speaker.cluster, &speaker.name)
+    /// Checks that `speaker`, whose message has `news`, can be in one cluster with this node.
+    fn check(&self, speaker: &SenderInfo, news: Option<&News>) -> Result<()> {
+        self.identity().check(&self.members.own().name, &speaker.cluster, &speaker.name)?;
+        if let Some(news) = news {
+            self.outdated_peers.note(news);
+        }
+        // Queries must look for the rows of a refused node at once, not only from the next round on.
+        self.outdated_peers.check(speaker).inspect_err(|_| self.note_strangers())
     }
 
     async fn receive(&self, body: &[u8]) -> Result<Bytes> {
         let Call { from, message } = decode(body)?;
-        self.check(&from)?;
-        // Only a starting node sends an empty digest. A running node is never rejected here, because it may hold rows that
+        let news = match &message {
+            Message::News(news) => Some(news),
+            _ => None,
+        };
+        self.check(&from, news)?;
+        // Only a starting node sends an empty digest. A running member is never rejected here, because it may hold rows that
         // queries must find.
         if matches!(&message, Message::Digest(digest) if *digest == Digest::default()) {
-            let reads = from.reads_format.unwrap_or_else(|| from.cluster.implied_format_version());
-            crate::format_version::admit(&self.members.view(), &from.name, reads)?;
+            crate::format_version::admit(&self.members.view(), &from.name, from.reads_format)?;
         }
         let identity = self.identity();
         let own = self.members.own();

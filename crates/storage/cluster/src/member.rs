@@ -3,9 +3,9 @@
 pub mod unfitness;
 
 use crate::disks::{CopySet, Disk};
-use crate::format_record::{FormatRecord, UNSTORED_VERSION};
+use crate::format_record::{FormatRecord, Wait};
 use crate::reach::Reach;
-use bucket::formats::OLDEST_VERSION;
+use bucket::formats::{NEWEST_VERSION, OLDEST_VERSION};
 pub use config::Role;
 use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::Value;
@@ -13,28 +13,14 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use unfitness::Unfitness;
 
-/// Version of the protocol between nodes that this program speaks. Version 2 has
-/// [`crate::distribute::APPEND_PART`], version 3 [`crate::report::REPORT`] and the fields of [`Member`] about
-/// disks. From version 4, nodes announce their changes to documents; from version 5, they read documents that
-/// are journals; from version 6, they report how far their disks reach; from version 7, they apply access
-/// policies; and from version 8, they read version 2 blocks. From version 9, rulers share the alert state.
-/// Later stored formats do not change it: they have a format version.
-pub const PROTOCOL: u32 = 9;
-/// First version of the protocol in which nodes read the formats of [`UNSTORED_VERSION`].
-const FORMATS_PROTOCOL: u32 = 8;
-/// First version of the protocol in which nodes pass on catalogue entries and cached blocks.
-const OUTAGE_PROTOCOL: u32 = 6;
-/// First version of the protocol in which nodes report the reach of disks, and leave a mark for each disk
-/// that they release.
-const REACH_PROTOCOL: u32 = 6;
-/// First version of the protocol in which rulers exchange the state of alerts.
-const ALERT_STATE_PROTOCOL: u32 = 9;
-/// First version of the protocol in which nodes call [`bucket::Bucket::announce_change`].
-const ANNOUNCE_PROTOCOL: u32 = 4;
-/// First version of the protocol in which nodes report on their rows.
-const REPORT_PROTOCOL: u32 = 3;
+/// Version of the protocol between nodes. Nodes of 0.3.0 leave out features for a member that names a lower one.
+const PROTOCOL: u32 = 9;
+/// Major and minor version of the oldest release that can be in one cluster with this one. It is the previous release.
+pub(crate) const OLDEST_PEER_RELEASE: [u32; 2] = [0, 3];
 
 /// One node of the cluster, as it describes itself. Other nodes copy records and never change them.
+///
+/// Most fields have a default, so that the record of an outdated node can be read, and that node be refused by name.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Member {
     /// Name: `common.ring.instance_id`, else the host name. It decides which tokens an ingester gets.
@@ -60,15 +46,13 @@ pub struct Member {
     /// Time of joining in Unix nanoseconds.
     #[serde(default)]
     pub registered_ns: i64,
-    /// The newest protocol version that this node speaks. For as long as older nodes need it, it also accepts
-    /// their version.
+    /// The version of the protocol that the node speaks.
     #[serde(default)]
     pub protocol: u32,
-    /// The node's release and the format versions that it knows. Nodes of an older release do not report
-    /// them.
+    /// The node's release and the format versions that it knows. Only an outdated node names none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub format: Option<FormatRecord>,
-    /// Id of the disk with its write-ahead logs; empty for nodes of an older release.
+    /// Id of the disk with its write-ahead logs.
     #[serde(default)]
     pub disk: Arc<str>,
     /// The node's announcement: the sets of disks that hold copies of its unflushed rows.
@@ -90,7 +74,7 @@ pub struct Member {
     /// Whether the node has stopped accepting rows and has flushed all of them to blocks.
     #[serde(default)]
     pub has_written_all: bool,
-    /// Whether the node is ready to serve clients. Nodes of an older release do not report this.
+    /// Whether the node is ready to serve clients.
     #[serde(default)]
     pub is_ready: bool,
     /// Whether the node has found presence records of running nodes that it cannot reach, as in a network
@@ -104,16 +88,14 @@ pub struct Member {
     /// size.
     #[serde(default, skip_serializing_if = "Value::is_null")]
     pub sources: Value,
-    /// Number of changes that this process has made in the bucket, by folder. Nodes of an older release do
-    /// not count changes.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub changes: Option<BTreeMap<String, u64>>,
+    /// Number of changes that this process has made in the bucket, by folder.
+    #[serde(default)]
+    pub changes: BTreeMap<String, u64>,
     /// The newest revision of the installation's record that this member has read. Nodes that know an older
     /// revision read the record again.
     #[serde(default)]
     pub record_revision: u64,
-    /// Digest of the node's settings that delete data, if it is a compactor. Nodes of an older release do not
-    /// report it.
+    /// Digest of the node's settings that delete data, if it is a compactor.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub retention: Option<Arc<str>>,
     /// Fields that only newer releases know. This node passes them on unchanged.
@@ -135,8 +117,9 @@ pub enum State {
 }
 
 impl Member {
-    /// Creates the record of a joining node that has `roles` and speaks the current protocol version.
+    /// Creates the record of a joining node that has `roles` and runs this release. Its disk is named after the node.
     pub fn new(name: &str, address: &str, roles: Vec<Role>) -> Self {
+        let release = env!("CARGO_PKG_VERSION").to_owned();
         Self {
             name: name.into(),
             incarnation: 1,
@@ -148,8 +131,13 @@ impl Member {
             read_only: false,
             registered_ns: 0,
             protocol: PROTOCOL,
-            format: None,
-            disk: "".into(),
+            format: Some(FormatRecord {
+                release,
+                reads: NEWEST_VERSION,
+                stored: None,
+                wait: Wait::default(),
+            }),
+            disk: format!("disk of {name}").into(),
             copies: Vec::new(),
             copies_number: 0,
             is_listed: false,
@@ -160,34 +148,26 @@ impl Member {
             sees_other_side: false,
             unfitness: None,
             sources: Value::Null,
-            changes: None,
+            changes: BTreeMap::new(),
             record_revision: 0,
             retention: None,
             unknown: BTreeMap::new(),
         }
     }
 
-    /// Whether this record replaces `other`, which has the same name. Nodes of an older release drop the disk from the records
-    /// that they pass on. Such a record never replaces a complete record of the same process, because the process would seem to
-    /// have lost its disk. The newest complete record arrives through other nodes.
+    /// Whether this record replaces `other`, which has the same name.
     pub fn is_newer_than(&self, other: &Self) -> bool {
-        let is_cut = self.disk.is_empty() && !other.disk.is_empty() && self.incarnation == other.incarnation;
-        if is_cut {
-            return false;
-        }
-        let order = |member: &Self| (member.incarnation, member.version, !member.disk.is_empty());
-        order(self) > order(other)
+        (self.incarnation, self.version) > (other.incarnation, other.version)
     }
 
-    /// Id of the disk. If the record has none, the id is derived from the name.
+    /// Id of the disk.
     pub fn disk_id(&self) -> Arc<str> {
-        if self.disk.is_empty() { unknown_disk_of(&self.name) } else { self.disk.clone() }
+        self.disk.clone()
     }
 
-    /// Whether `disk` is this node's disk. If the record has no disk id, the node is assumed to still have the disk that was
-    /// announced under its name.
+    /// Whether `disk` is this node's disk.
     pub fn has_disk(&self, disk: &Disk) -> bool {
-        if self.disk.is_empty() { self.name == disk.node } else { self.disk == disk.id }
+        self.disk == disk.id
     }
 
     /// Returns the disk as this process has announced it; `None` before the first announcement.
@@ -196,38 +176,16 @@ impl Member {
         (number > 0).then(|| Disk { id, node, number, copies: self.copies.clone() })
     }
 
-    /// Whether the node reports the reach of disks, and leaves a mark for each disk that it releases.
-    pub fn tells_reach(&self) -> bool {
-        self.protocol >= REACH_PROTOCOL
-    }
-
-    /// Whether the node's protocol version has reports about disks and copies.
-    pub fn reports(&self) -> bool {
-        self.protocol >= REPORT_PROTOCOL
-    }
-
-    /// Whether the node announces its changes to documents in the bucket.
-    pub fn announces_changes(&self) -> bool {
-        self.protocol >= ANNOUNCE_PROTOCOL
-    }
-
-    /// Whether the node shares catalogue entries and cached blocks with its peers.
-    pub fn shares_reads(&self) -> bool {
-        self.protocol >= OUTAGE_PROTOCOL
-    }
-
-    /// Whether the node exchanges alert state when it runs as a ruler.
-    pub fn shares_alert_state(&self) -> bool {
-        self.protocol >= ALERT_STATE_PROTOCOL
+    /// Whether the node's release is too old to be in one cluster with this one. The protocol version cannot tell, because 0.2.0 and
+    /// 0.3.0 name the same.
+    pub fn is_outdated(&self) -> bool {
+        let Some(format) = &self.format else { return true };
+        major_and_minor(&format.release).is_some_and(|version| version < OLDEST_PEER_RELEASE)
     }
 
     /// Returns the newest format version that the node can read.
     pub fn reads_format(&self) -> u32 {
-        match &self.format {
-            Some(record) => record.reads,
-            None if self.protocol >= FORMATS_PROTOCOL => UNSTORED_VERSION,
-            None => OLDEST_VERSION,
-        }
+        self.format.as_ref().map_or(OLDEST_VERSION, |record| record.reads)
     }
 
     /// Whether this node is an active ingester. Such a node may lead streams unless it is read-only.
@@ -236,9 +194,12 @@ impl Member {
     }
 }
 
-/// Returns a placeholder id for the disk of the node `name`, for use while the real id is unknown.
-pub fn unknown_disk_of(name: &str) -> Arc<str> {
-    format!("disk of {name}").into()
+/// Reads the first two numbers of a release such as `0.3.0 (commit 6c974bc)`.
+fn major_and_minor(release: &str) -> Option<[u32; 2]> {
+    let mut numbers = release.split('.');
+    let major = numbers.next()?.parse().ok()?;
+    let minor = numbers.next()?.parse().ok()?;
+    Some([major, minor])
 }
 
 /// Reads the roles, and skips any that only newer releases know.
@@ -257,5 +218,31 @@ mod tests {
         record["colour"] = "green".into();
         let known: Member = serde_json::from_value(record.clone()).unwrap();
         assert_eq!(serde_json::to_value(known).unwrap(), record);
+    }
+
+    #[test]
+    fn releases_before_the_previous_one_are_outdated() {
+        let first =
+            r#"{"name":"a","incarnation":1,"version":1,"address":"a:9095","roles":[],"state":"ACTIVE"}"#;
+        let mut member: Member = serde_json::from_str(first).unwrap();
+        assert!(member.is_outdated());
+        for (release, is_outdated) in [
+            ("0.1.0 (commit 2a21d7c)", true),
+            ("0.2.0 (commit d831690)", true),
+            ("0.3.0 (commit 6c974bc)", false),
+            ("0.10.0", false),
+            ("1.0.0", false),
+        ] {
+            let release = release.to_owned();
+            member.format = Some(FormatRecord { release, reads: 4, stored: None, wait: Wait::default() });
+            assert_eq!(member.is_outdated(), is_outdated, "{:?}", member.format);
+        }
+    }
+
+    #[test]
+    fn a_record_has_what_the_previous_release_asks_for() {
+        let record = serde_json::to_value(Member::new("a", "a:9095", Vec::new())).unwrap();
+        assert_eq!(record["protocol"], 9);
+        assert_eq!(record["changes"], serde_json::json!({}));
     }
 }

@@ -162,8 +162,8 @@ impl Members {
         members
     }
 
-    /// The clocks of the healthy peers, compared with this node's wall clock now. Peers of an older release
-    /// are missing, and so are peers that have not responded to this process yet.
+    /// The clocks of the healthy peers, compared with this node's wall clock now. Peers that have not responded to
+    /// this process yet are missing.
     pub fn peer_clocks(&self) -> Vec<PeerClock> {
         let view = self.view();
         self.clock_readings().compare(&view, self.clock())

@@ -132,6 +132,11 @@ impl News {
     pub fn members(&self) -> impl Iterator<Item = &Arc<Member>> {
         self.entries.iter().map(|entry| &entry.member)
     }
+
+    /// The records of the members whose heartbeat the sender has heard within [`UNHEALTHY_NS`].
+    pub fn running_members(&self) -> impl Iterator<Item = &Arc<Member>> {
+        self.entries.iter().filter(|entry| entry.age_ns <= UNHEALTHY_NS).map(|entry| &entry.member)
+    }
 }
 
 /// Answer to a [`Digest`].
@@ -228,7 +233,7 @@ impl Membership {
         let is_needed = |entry: &Entry| {
             let may_be_cut_off = has_other_side && entry.member.state != State::Leaving;
             let may_have_rows = !entry.is_released || may_be_cut_off;
-            entry.member.roles.contains(&Role::Ingester) && entry.member.reports() && may_have_rows
+            entry.member.roles.contains(&Role::Ingester) && may_have_rows
         };
         let silent = self.entries.values().filter(|entry| is_silent(entry) && !is_needed(entry));
         for name in silent.map(|entry| entry.member.name.clone()).collect::<Vec<_>>() {
@@ -313,7 +318,7 @@ impl Membership {
         News { entries: entries.map(|entry| entry.news(now_ns)).collect(), ..News::default() }
     }
 
-    /// Merges the records that another node has sent.
+    /// Merges the records that another node has sent. An [outdated](Member::is_outdated) node never becomes a member.
     ///
     /// # Errors
     /// [`NameConflict`] when another process has this node's name and started later. The other records are
@@ -325,6 +330,9 @@ impl Membership {
                 if member.incarnation > self.own().incarnation {
                     conflict = Some(NameConflict { other: member });
                 }
+                continue;
+            }
+            if member.is_outdated() {
                 continue;
             }
             let heard_ns = now_ns.saturating_sub(age_ns.max(0));

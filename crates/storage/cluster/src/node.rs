@@ -2,7 +2,7 @@
 
 use crate::announcements::Announcements;
 use crate::disk_list::DiskList;
-use crate::distribute::{APPEND, APPEND_PART, AppendPartService, AppendService, Distributor};
+use crate::distribute::{APPEND_PART, AppendPartService, Distributor};
 use crate::gather::{
     CATCH_UP, COUNT, CatchUpService, CountService, FOLLOW, FollowService, Gatherer, LOGS, LogsService,
     OUTLINE, OutlineService, RECENT, RecentService, STREAMS, StreamsService,
@@ -145,7 +145,6 @@ impl<S: Append + Select + Recent + Follow + Operate + Copies + 'static> Node<S> 
         let operate = stores.map(|store| -> Arc<dyn Operate> { store.clone() });
         let copies = stores.map(|store| -> Arc<dyn Copies> { store.clone() });
         vec![
-            named(APPEND, AppendService::new(append.clone(), pool())),
             named(APPEND_PART, AppendPartService::new(append, pool())),
             named(RECENT, RecentService::new(recent(), pool())),
             named(STREAMS, StreamsService::new(recent(), pool())),

@@ -24,7 +24,6 @@ use crate::transport::{Request, Service, Transport};
 use crate::view::{View, ViewReceiver};
 use base::metrics::{Gauge, Metric, Registry};
 use base::{ByteBudget, Error, Result};
-use bucket::formats::StoredFormat;
 use bytes::Bytes;
 use futures_util::StreamExt as _;
 use futures_util::stream::FuturesUnordered;
@@ -97,12 +96,19 @@ struct Record {
     bytes: Bytes,
 }
 
-/// Answer to a copy. Nodes of an older release send no bytes.
+/// Answer to a copy.
 #[derive(Serialize, Deserialize)]
 struct Receipt {
     /// Id of the disk that has the copy. The follower's record may still name another disk.
     disk: Arc<str>,
     reach: Option<Reach>,
+}
+
+impl Receipt {
+    fn decode(bytes: &[u8]) -> Result<Self> {
+        serde_json::from_slice(bytes)
+            .map_err(|e| Error::corrupt("another node sent a damaged receipt for a copy").with_source(e))
+    }
 }
 
 impl Replicator {
@@ -340,11 +346,10 @@ impl Inner {
     async fn send(&self, follower: &MemberStatus, record: Bytes) -> Result<(Arc<str>, Arc<Member>)> {
         let (name, address) = (&follower.member.name, &follower.member.address);
         let request = Request { operation: COPY, body: record, timeout: COPY_TIMEOUT };
-        match self.transport.send(address, request).await {
-            Ok(answer) => {
+        let answer = self.transport.send(address, request).await;
+        match answer.and_then(|answer| Receipt::decode(&answer)) {
+            Ok(Receipt { disk, reach }) => {
                 self.suspects.remove(name);
-                let Receipt { disk, reach } = serde_json::from_slice(&answer)
-                    .unwrap_or_else(|_| Receipt { disk: follower.member.disk_id(), reach: None });
                 self.members.reaches().note(reach.as_slice());
                 self.receipts.lock().insert(name.clone(), (follower.member.incarnation, disk.clone()));
                 Ok((disk, follower.member.clone()))
@@ -413,10 +418,8 @@ fn followers<'a>(view: &'a View, suspects: &[Arc<str>]) -> Vec<&'a MemberStatus>
         let takes_rows = !member.read_only || view.ring().names().contains(&member.name);
         !view.is_own(&member.name) && status.is_healthy && member.state != State::Leaving && takes_rows
     });
-    if view.allows(StoredFormat::CompressedBatches) {
-        // An older release that has stayed a member would confirm copies that it cannot read.
-        row.retain(|status| view.reads_stored_formats(&status.member));
-    }
+    // A member that cannot read the format version in force would confirm copies that it cannot read.
+    row.retain(|status| view.reads_stored_formats(&status.member));
     // Nodes that recently failed to respond move back, but stay ahead of this node's guarded zone, whose
     // copies alone make no quorum.
     let guarded_zone = guarded_zone(view);

@@ -2,8 +2,8 @@
 //! disks, logs without a writer, and rows with too few copies.
 
 use crate::disks::{CopySet, Disk};
-use crate::gather::{LOGS, Network, decode_logs};
-use crate::member::{Member, State, unknown_disk_of};
+use crate::gather::Network;
+use crate::member::{Member, State};
 use crate::members::Members;
 use crate::own_disk::{OwnDisk, tell_reaches};
 use crate::reach::{History, Reach};
@@ -13,7 +13,7 @@ use crate::view::View;
 use base::{Error, Result};
 use bytes::Bytes;
 use futures_util::future::join_all;
-use model::{BoxFuture, LogState, Recent, RecentLogs};
+use model::{BoxFuture, LogState, Recent};
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
@@ -37,21 +37,16 @@ pub struct Report {
     /// Whether the node is leaving: it writes its rows to blocks, and then stops.
     pub is_leaving: bool,
     /// Sets of disks that the node has announced as holding copies of its rows. Other nodes rely on them once it is gone.
-    #[serde(default)]
     pub announced: Vec<CopySet>,
     /// One report for each store, in the order of [`model::Signal::ALL`].
     pub stores: Vec<StoreReport>,
-    /// History of the runs on the node's disk. Nodes of an older release do not send it.
-    #[serde(default)]
+    /// History of the runs on the node's disk.
     pub history: Option<History>,
     /// Confirmed log positions of the node's disk, and of the disks that hold copies of its rows.
-    #[serde(default)]
     pub reaches: Vec<Reach>,
     /// Whether the node's write-ahead log has lost rows that are in no block yet.
-    #[serde(default)]
     pub lacks_rows: bool,
     /// The reason why the node's repairs fail, if they do.
-    #[serde(default)]
     pub failure: Option<String>,
 }
 
@@ -200,12 +195,8 @@ impl Survey {
 
     /// Returns the disks that cannot be read, although they have rows that are in no block.
     pub fn absent_disks(&self, copies: usize) -> Vec<Disk> {
-        // A node of an older release drops the disk id from the member records that it passes on. If the node that such a record
-        // describes has answered, its disk can be read.
-        let is_own =
-            |disk: &Disk| disk.id == unknown_disk_of(&disk.node) && self.reports.contains_key(&disk.node);
         let mut disks = self.view.disks(copies);
-        disks.retain(|disk| !self.has_disk(&disk.id) && !is_own(disk));
+        disks.retain(|disk| !self.has_disk(&disk.id));
         disks
     }
 
@@ -272,18 +263,10 @@ impl Survey {
     }
 }
 
-/// Requests the report of `member`. A node of an older release can only list its logs, which gives a partial
-/// report.
+/// Requests the report of `member`.
 async fn ask(network: &Network, member: &Member) -> Result<Report> {
-    let operation = if member.reports() { REPORT } else { LOGS };
-    let request = Request { operation, body: Bytes::new(), timeout: REPORT_TIMEOUT };
-    let answer = network.transport.send(&member.address, request).await?;
-    if member.reports() {
-        return decode(&answer);
-    }
-    let store =
-        |logs: RecentLogs| StoreReport { own: logs.own, copied: logs.copied, ..StoreReport::default() };
-    Ok(Report::new(member, decode_logs(&answer)?.into_iter().map(store).collect()))
+    let request = Request { operation: REPORT, body: Bytes::new(), timeout: REPORT_TIMEOUT };
+    decode(&network.transport.send(&member.address, request).await?)
 }
 
 /// Decodes a [`Report`]. The fuzz target calls this, too.

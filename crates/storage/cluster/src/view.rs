@@ -5,7 +5,6 @@ use crate::installation::{ExpectedMember, Roster};
 use crate::member::{Member, Role, State};
 use crate::membership::{MemberStatus, Membership, leaders};
 use crate::ring::Ring;
-use bucket::formats::StoredFormat;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use tokio::sync::watch;
@@ -125,22 +124,16 @@ impl View {
         self.knows_disks
     }
 
-    /// Whether every server that may use the bucket announces its changes. That requires that no member runs
-    /// an older release, and that every known disk belongs to a healthy member.
+    /// Whether every server that may use the bucket announces its changes. That requires that every known disk belongs to a
+    /// healthy member.
     pub fn all_announce_changes(&self) -> bool {
-        let are_known = self.knows_disks() && self.missing_disks().is_empty();
-        are_known && self.members.iter().all(|status| status.member.announces_changes())
+        self.knows_disks() && self.missing_disks().is_empty()
     }
 
     /// The stored format version as this node knows it, with the release of this node.
     pub fn format_version(&self) -> Option<(u32, &str)> {
         let record = self.member(&self.own_name)?.member.format.as_ref()?;
         Some((record.stored?, &record.release))
-    }
-
-    /// Whether the stored format version allows `format`.
-    pub fn allows(&self, format: StoredFormat) -> bool {
-        self.format_version().is_some_and(|(version, _)| version >= format.version())
     }
 
     /// Whether `member` reads the stored format version.
@@ -173,8 +166,7 @@ impl View {
     }
 
     /// Returns how many write-ahead logs a reader can assume to have an acknowledged row. Missing ingesters
-    /// whose rows are in blocks do not count, because the writer may run an older release, or may have learnt
-    /// before the reader that they were forgotten.
+    /// whose rows are in blocks do not count, because the writer may have learnt before the reader that they were forgotten.
     pub fn quorum(&self, copies: usize) -> usize {
         copies.min(self.ingester_count()) / 2 + 1
     }
@@ -193,7 +185,7 @@ impl View {
     }
 
     /// Returns the disk of `member`. If the member has announced nothing yet, its copies are assumed to be on
-    /// any of the other ingesters. Nodes of an older release never announce.
+    /// any of the other ingesters.
     fn disk(&self, member: &Member, copies: usize) -> Disk {
         if let Some(disk) = member.announced_disk() {
             return disk;

@@ -27,15 +27,13 @@ pub struct ChangeCounts {
     pub coverage: Coverage,
 }
 
-/// Says which members' changes show in the counters. The variants are ordered from best to worst.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+/// Says which members' changes show in the counters.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Coverage {
     /// The counters include the changes of all members.
     Complete,
     /// A member is unreachable. If it is still alive, it announces its changes by deleting the change mark.
     SilentMember,
-    /// A member runs an older release. It has no counters, and changes tokens and sessions without deleting the change mark.
-    OlderMember,
 }
 
 /// Detects pauses of this process using the wall clock, which keeps running while a virtual machine is suspended. After a pause, the counts

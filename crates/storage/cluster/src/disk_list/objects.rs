@@ -12,11 +12,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 pub const PREFIX: &str = "cluster/disks";
-/// Separator between the number and the time in the name of a release mark. Nodes of an older release ignore
-/// such names.
+/// Separator between the number and the time in the name of a release mark.
 const RELEASED: &str = ".released-";
-/// Name suffix of the objects that report missing rows on a disk. Nodes of an older release ignore such
-/// names.
+/// Name suffix of the objects that report missing rows on a disk.
 const LOST: &str = ".lost";
 /// Time for which a mark is kept, for nodes that were down or cut off and still know the disk.
 pub const MARK_KEPT_NS: i64 = 24 * HOUR_NS;

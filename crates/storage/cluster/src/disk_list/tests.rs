@@ -42,13 +42,9 @@ async fn a_node_has_its_disk_until_its_record_tells_another_one() {
     list.write(&disk("a", 1), Vec::new()).await.unwrap();
     let owner = disk("a", 1).node;
     let name = &*owner;
-    // A node of an older release passes the record on without its disk.
-    let cut = Member::new(name, name, vec![Role::Ingester]);
-    for (record, missing) in [
-        (cut.clone(), 0),
-        (Member { version: 2, disk: "a".into(), ..cut.clone() }, 0),
-        (Member { version: 3, disk: "b".into(), ..cut }, 1),
-    ] {
+    let first = Member { disk: "a".into(), ..Member::new(name, name, vec![Role::Ingester]) };
+    let replaced = Member { version: 2, disk: "b".into(), ..first.clone() };
+    for (record, missing) in [(first, 0), (replaced, 1)] {
         let news = Membership::new(record, 9).news_of(&[name.into()], 9);
         members.merge(news).unwrap();
         list.find_missing(&members).await.unwrap();
@@ -188,20 +184,6 @@ async fn the_local_copy_does_not_bring_back_what_the_own_disk_has_withdrawn() {
     assert_eq!(members.announced_disks(), [disk("a", 1)]);
     list.find_missing(&members).await.unwrap();
     assert_eq!(members.announced_disks(), []);
-}
-
-#[tokio::test]
-async fn a_single_server_does_not_put_back_what_an_older_release_has_withdrawn() {
-    let (bucket, clock) = (Bucket::memory(), Clock::manual(9));
-    let (list, members) = start(&bucket, &clock).await;
-    let list = list.with_cluster(false);
-    let reach = Reach { disk: "new".into(), run: 1, ends: [(1, 0); 6] };
-    list.write(&disk("new", 1), vec![reach]).await.unwrap();
-    list.write(&disk("old", 1), Vec::new()).await.unwrap();
-    list.find_missing(&members).await.unwrap();
-    expire(&bucket).await;
-    assert_eq!(list.find_missing(&members).await.unwrap().removed, [(disk("old", 1).node, "old".into())]);
-    assert_eq!(list.read().await.unwrap(), [disk("new", 1)]);
 }
 
 #[tokio::test]

@@ -1,8 +1,5 @@
 //! Encoding of acknowledgements. The number of rejected streams comes first. Each stream then has its
 //! position, a code for the reason, and two numbers that belong to the reason. All are varints.
-//!
-//! Nodes of earlier versions send 0 as the second number of a stream limit, and ignore that number when they
-//! read it.
 
 use base::{Error, Result};
 use bytes::Bytes;
@@ -13,8 +10,7 @@ const STREAM_LIMIT: u64 = 1;
 const STREAM_RATE: u64 = 2;
 /// The second number in a stream limit's encoding if the limit is an owner's, not the tenant's.
 const OWNER_LIMIT: u64 = 4;
-/// The second number that marks late deltas. Nodes of earlier versions read it as a stream limit, and so do
-/// not make the sender retry.
+/// The second number that marks late deltas.
 const LATE_DELTAS: u64 = 5;
 /// The second number of a tenant's stream limit holds two values. Its remainder after division by this constant says who has
 /// used up the limit, and the quotient is their number of streams.

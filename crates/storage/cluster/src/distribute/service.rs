@@ -4,7 +4,7 @@ use super::{ack, part};
 use crate::transport::{BUSY, Service};
 use base::{ByteBudget, Pool, Result};
 use bytes::Bytes;
-use model::{Append, Batch, BoxFuture, PerSignal};
+use model::{Append, BoxFuture, PerSignal};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -13,28 +13,6 @@ const DECOMPRESSED_BYTES_MAX: u64 = 512 << 20;
 
 /// Largest batch that is decoded on the connection's thread. For smaller ones the switch to a compute thread costs more.
 const INLINE_BYTES_MAX: usize = 32 << 10;
-
-/// Answers the operation [`super::APPEND`] by appending to the stores of this node.
-pub struct AppendService {
-    stores: PerSignal<Arc<dyn Append>>,
-    pool: Pool,
-}
-
-impl AppendService {
-    /// Appends to `stores`. Batches are decoded on `pool`.
-    pub fn new(stores: PerSignal<Arc<dyn Append>>, pool: Pool) -> Self {
-        Self { stores, pool }
-    }
-}
-
-impl Service for AppendService {
-    fn answer(&self, body: Bytes, _timeout: Duration) -> BoxFuture<'_, Result<Bytes>> {
-        Box::pin(async move {
-            let batch = self.pool.run(move || Batch::decode(body)).await??;
-            append(&self.stores, batch).await
-        })
-    }
-}
 
 /// Answers the operation [`super::APPEND_PART`] by appending to the stores of this node.
 pub struct AppendPartService {
@@ -58,12 +36,8 @@ impl Service for AppendPartService {
             let _memory = self.memory.lease(decompressed_bytes as u64)?;
             let is_short = decompressed_bytes.max(body.len()) <= INLINE_BYTES_MAX;
             let batch = self.pool.run_unless_short(is_short, move || part::decode(body)).await??;
-            append(&self.stores, batch).await
+            let store = &self.stores[batch.signal()];
+            Ok(ack::encode(&store.append(batch).await?))
         })
     }
-}
-
-async fn append(stores: &PerSignal<Arc<dyn Append>>, batch: Batch) -> Result<Bytes> {
-    let store = &stores[batch.signal()];
-    Ok(ack::encode(&store.append(batch).await?))
 }

@@ -1,5 +1,4 @@
 use super::*;
-use crate::format_record::{FormatRecord, Wait};
 use crate::member::{Member, Role, State};
 use crate::membership::{Membership, News};
 use crate::memory_network::{Fault, MemoryNetwork};
@@ -39,7 +38,7 @@ impl Append for TestStore {
 /// Decodes without a pool: time that stands still would jump while the test waits for another thread.
 impl Service for TestStore {
     fn answer(&self, body: Bytes, _timeout: Duration) -> BoxFuture<'_, Result<Bytes>> {
-        Box::pin(async move { Ok(ack::encode(&self.append(Batch::decode(body)?).await?)) })
+        Box::pin(async move { Ok(ack::encode(&self.append(part::decode(body)?).await?)) })
     }
 }
 
@@ -50,11 +49,7 @@ struct Cluster {
 }
 
 fn member(name: &str) -> Member {
-    Member {
-        state: State::Active,
-        protocol: 1,
-        ..Member::new(name, name, vec![Role::Distributor, Role::Ingester])
-    }
+    Member { state: State::Active, ..Member::new(name, name, vec![Role::Distributor, Role::Ingester]) }
 }
 
 /// The view of the first of `count` nodes.
@@ -73,7 +68,7 @@ impl Cluster {
         let network = MemoryNetwork::default();
         let stores: Vec<TestStore> = (0..count).map(|_| TestStore::default()).collect();
         for (number, store) in stores.iter().enumerate() {
-            network.serve(&format!("node-{number}"), APPEND, Arc::new(store.clone()));
+            network.serve(&format!("node-{number}"), APPEND_PART, Arc::new(store.clone()));
         }
         let (_, view) = watch::channel(Arc::new(view(count)));
         let local: Arc<dyn Append> = Arc::new(stores[0].clone());
@@ -120,35 +115,29 @@ async fn every_stream_goes_to_one_leader() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn parts_are_compressed_when_the_format_version_allows_it() {
-    for (stored, reads, is_compressed) in
-        [(None, 3, false), (Some(2), 3, false), (Some(3), 2, false), (Some(3), 3, true)]
-    {
-        let format = Some(FormatRecord { release: String::new(), reads, stored, wait: Wait::default() });
-        let member = |name| Member { format: format.clone(), protocol: PART_PROTOCOL, ..member(name) };
-        let mut membership =
-            Membership::new(Member { roles: vec![Role::Distributor], ..member("node-0") }, 0);
-        let ingester = Membership::new(member("node-1"), 0);
-        membership.merge(ingester.news_of(&["node-1".into()], 0), 0).unwrap();
-        let (_, view) = watch::channel(Arc::new(View::new(&membership, 0)));
-        let (network, store) = (MemoryNetwork::default(), TestStore::default());
-        let stores = model::PerSignal::new(|_| -> Arc<dyn Append> { Arc::new(store.clone()) });
-        network.serve("node-1", APPEND_PART, Arc::new(AppendPartService::new(stores, Pool::inline())));
+async fn parts_are_compressed() {
+    let mut membership = Membership::new(Member { roles: vec![Role::Distributor], ..member("node-0") }, 0);
+    let ingester = Membership::new(member("node-1"), 0);
+    membership.merge(ingester.news_of(&["node-1".into()], 0), 0).unwrap();
+    let (_, view) = watch::channel(Arc::new(View::new(&membership, 0)));
+    let network = MemoryNetwork::default();
+    let store = TestStore::default();
+    let stores = model::PerSignal::new(|_| -> Arc<dyn Append> { Arc::new(store.clone()) });
+    network.serve("node-1", APPEND_PART, Arc::new(AppendPartService::new(stores, Pool::inline())));
 
-        let distributor =
-            Distributor::new(None, network.transport("node-0"), view, Suspects::default(), Pool::inline());
-        distributor.append(large_batch()).await.unwrap();
-        assert_eq!(store.rows.row_count(), STREAMS);
-        let sent_bytes = network.traffic(APPEND_PART).sent_bytes;
-        assert_eq!(sent_bytes < 100_000, is_compressed, "{sent_bytes} bytes at version {stored:?}");
-    }
+    let distributor =
+        Distributor::new(None, network.transport("node-0"), view, Suspects::default(), Pool::inline());
+    distributor.append(large_batch()).await.unwrap();
+    assert_eq!(store.rows.row_count(), STREAMS);
+    let sent_bytes = network.traffic(APPEND_PART).sent_bytes;
+    assert!(sent_bytes < 100_000, "{sent_bytes} bytes");
 }
 
 #[tokio::test]
 async fn one_node_alone_calls_its_store() {
     let cluster = Cluster::new(1);
     cluster.distributor.append(large_batch()).await.unwrap();
-    assert_eq!((cluster.rows(), cluster.network.traffic(APPEND).requests), (vec![STREAMS], 0));
+    assert_eq!((cluster.rows(), cluster.network.traffic(APPEND_PART).requests), (vec![STREAMS], 0));
 }
 
 #[tokio::test(start_paused = true)]

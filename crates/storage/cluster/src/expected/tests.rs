@@ -1,6 +1,6 @@
 use super::roster::{LEFT_SAY_TIME, REPLACING_TIME};
 use super::*;
-use crate::member::{Member, unknown_disk_of};
+use crate::member::Member;
 use crate::membership::RECORD_EXPIRY_NS;
 use base::Clock;
 use base::unit::SECOND_NS;
@@ -23,7 +23,7 @@ struct World {
 struct Node {
     members: Members,
     bucket: Bucket,
-    /// `None` for an older release.
+    /// `None` for a node that never writes its entry.
     expected: Option<(Arc<ExpectedMembers>, JoinHandle<()>)>,
 }
 
@@ -44,7 +44,7 @@ impl World {
         world
     }
 
-    /// Starts a node that keeps data for `days`, or an older release without them.
+    /// Starts a node that keeps data for `days`. Without them, the node names no retention and never writes its entry.
     async fn start(&mut self, name: &str, roles: &[Role], days: Option<u32>) {
         let incarnation = self.clock.now_ns() as u64;
         let own = Member { incarnation, state: State::Active, ..Member::new(name, name, roles.to_vec()) };
@@ -99,7 +99,7 @@ impl World {
                 for name in
                     view.ingesters().filter(|status| !status.is_healthy).map(|status| &status.member.name)
                 {
-                    node.members.release(name, &unknown_disk_of(name));
+                    node.members.release(name, &format!("disk of {name}"));
                 }
             }
             sleep(TICK).await;
@@ -211,24 +211,24 @@ async fn a_node_that_has_left_keeps_its_say_for_an_hour_of_running_time() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_others_keep_the_entry_of_an_older_release_and_of_a_node_without_the_bucket() {
+async fn the_others_keep_the_entry_of_a_node_that_does_not_write_it() {
     let mut world = World::of(&["a", "b"]).await;
-    for name in ["old-1", "old-2"] {
+    for name in ["mute-1", "mute-2"] {
         world.start(name, Role::ALL, None).await;
     }
     world.pass(SETTLING_S).await;
     assert_eq!(world.days("a"), [Some(90), None, None]);
     world.nodes.values().for_each(|node| node.bucket.set_connection(Connection::Hangs));
     world.leave("b").await;
-    world.leave("old-1").await;
-    world.kill("old-2");
+    world.leave("mute-1").await;
+    world.kill("mute-2");
     world.pass(120).await;
-    assert_eq!(world.missing(), ["old-2"]);
+    assert_eq!(world.missing(), ["mute-2"]);
     world.nodes["a"].bucket.set_connection(Connection::Works);
     world.pass(120).await;
     world.kill("a");
     world.start("a", Role::ALL, Some(90)).await;
-    assert_eq!(world.missing(), ["old-2"]);
+    assert_eq!(world.missing(), ["mute-2"]);
 }
 
 #[tokio::test(start_paused = true)]

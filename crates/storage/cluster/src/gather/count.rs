@@ -1,7 +1,7 @@
 //! Counts rows on other queriers, so that a query over a long time range is spread over all of them.
 
+use super::Network;
 use super::message::{self, CountMessage, RunsHeader};
-use super::{Network, earlier_release};
 use crate::member::{Member, Role, State};
 use crate::transport::{MESSAGE_BYTES_MAX, Request, Service};
 use base::unit::HOUR_NS;
@@ -49,14 +49,10 @@ impl Network {
             return None;
         }
         let (body, stats) = (message::encode_count(selection), selection.stats.clone());
-        let (completeness, predicates) = (selection.completeness.clone(), selection.predicates.clone());
+        let completeness = selection.completeness.clone();
         Some(Box::pin(async move {
             let request = Request { operation: COUNT, body: body?, timeout: COUNT_TIMEOUT };
-            let answer = self.send(&member.address, request).await.map_err(|error| {
-                // An `Unavailable` error makes the caller count the rows itself.
-                let is_rejection = earlier_release::may_be_rejection(&error, &predicates);
-                if is_rejection { Error::unavailable(error.to_string()) } else { error }
-            })?;
+            let answer = self.send(&member.address, request).await?;
             let (header, runs) = self.pool.run(move || message::decode_runs(&answer)).await??;
             stats.add_values(&header.counters);
             header.warnings.into_iter().try_for_each(|warning| completeness.report_missing(warning))?;

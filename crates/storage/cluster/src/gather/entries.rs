@@ -72,8 +72,7 @@ impl Network {
         untold.extend(&away);
         // A majority must answer, because in a cluster of two ingesters each one continues alone when it loses the other.
         let has_majority = 2 * away.len() < all.len();
-        let all_share = view.ingesters().all(|status| status.member.shares_reads());
-        view.knows_disks() && all_share && has_majority && untold.len() < view.quorum(self.copies)
+        view.knows_disks() && has_majority && untold.len() < view.quorum(self.copies)
     }
 
     /// Implements [`model::Peers::share_entry`].

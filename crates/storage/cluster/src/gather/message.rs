@@ -29,22 +29,15 @@ struct QueryMessage {
     start_ns: i64,
     end_ns: i64,
     matchers: Vec<MatcherMessage>,
-    #[serde(default)]
     predicates: Vec<PredicateMessage>,
-    #[serde(default)]
     is_forward: bool,
-    #[serde(default)]
     row_limit: Option<usize>,
-    #[serde(default)]
     hashes_bodies: bool,
-    #[serde(default)]
     bytes_enough: u64,
-    #[serde(default)]
     from: Option<(i64, u64)>,
     /// The logs whose copies are requested; `None` requests the node's own rows.
-    #[serde(default)]
     copies_of: Option<Vec<Arc<str>>>,
-    /// Only in queries for streams. Earlier releases ignore it, and answer with runs that have counts.
+    /// Only in queries for streams.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     arrived_within_ns: Option<i64>,
 }
@@ -57,7 +50,6 @@ enum PredicateMessage {
         any: Vec<NeedleMessage>,
     },
     Metadata(MatcherMessage),
-    /// [Earlier releases](super::earlier_release) reject it.
     Record {
         negated: bool,
         any: Vec<NeedleMessage>,
@@ -80,13 +72,10 @@ enum NeedleMessage {
 struct AnswerHeader {
     log: Option<Arc<str>>,
     copied_logs: Vec<Arc<str>>,
-    #[serde(default)]
     copies_log: Option<Arc<str>>,
     catalogue_entry: u64,
-    #[serde(default)]
     next: Option<(i64, u64)>,
     /// Scanned rows, their bytes, and bytes of metadata among them.
-    #[serde(default)]
     scanned: (u64, u64, u64),
 }
 

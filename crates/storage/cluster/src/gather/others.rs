@@ -17,9 +17,7 @@ const PARALLEL_REQUESTS: usize = 8;
 pub fn sharing_members(view: &View) -> Vec<Arc<Member>> {
     let healthy = view.members().iter().filter(|status| status.is_healthy).map(|status| &status.member);
     let mut members: Vec<_> = healthy
-        .filter(|member| {
-            member.shares_reads() && member.state != State::Joining && !view.is_own(&member.name)
-        })
+        .filter(|member| member.state != State::Joining && !view.is_own(&member.name))
         .cloned()
         .collect();
     members.sort_by_key(|member| member.name < *view.own_name());

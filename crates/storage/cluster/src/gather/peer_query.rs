@@ -7,7 +7,7 @@
 //! be missing, it returns the silent nodes for a last try. Finally, `warning` names the nodes whose rows
 //! could not be read.
 
-use super::{ANSWER_TIMEOUT, Network, RECENT, STREAMS, earlier_release, message};
+use super::{ANSWER_TIMEOUT, Network, RECENT, STREAMS, message};
 use crate::disk_list::UNKNOWN_INGESTERS;
 use crate::disks::{Disk, names_text};
 use crate::member::State;
@@ -293,23 +293,8 @@ impl PeerQuery {
     /// Errors of the remote node or of the transport.
     pub async fn fetch_rows(&self, target: &Target, query: RecentQuery) -> Result<RecentRows> {
         let Some(address) = &target.address else { return self.local.recent_rows(query).await };
-        match self.request_rows(address, &query, target.timeout).await {
-            Err(error) if earlier_release::may_be_rejection(&error, &query.predicates) => {
-                let all = self.request_rows(address, &earlier_release::widen(&query), target.timeout).await?;
-                let narrow = move || RecentRows { rows: earlier_release::narrow(&all.rows, &query), ..all };
-                self.network.pool.run(narrow).await
-            }
-            answer => answer,
-        }
-    }
-
-    async fn request_rows(
-        &self,
-        address: &str,
-        query: &RecentQuery,
-        timeout: Duration,
-    ) -> Result<RecentRows> {
-        let request = Request { operation: RECENT, body: message::encode_query(query)?, timeout };
+        let body = message::encode_query(&query)?;
+        let request = Request { operation: RECENT, body, timeout: target.timeout };
         let answer = self.network.send(address, request).await?;
         self.network.pool.run(move || message::decode_rows(answer)).await?
     }

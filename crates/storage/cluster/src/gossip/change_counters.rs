@@ -25,12 +25,11 @@ impl Gossip {
     /// Makes the bucket count its changes in the record of this node, and watch the counts of the others. Call it before
     /// [`Gossip::join`].
     pub fn count_changes(self: &Arc<Self>) {
-        self.members.update_own(|own| own.changes = Some([].into()));
         let counters = GossipedCounters { members: self.members.clone(), gossip: Arc::downgrade(self) };
         self.bucket.set_change_counters(Box::new(counters));
     }
 
-    /// Sends the record of this node to all members with counters, so that they need not wait for the next rounds of gossip.
+    /// Sends the record of this node to all healthy members, so that they need not wait for the next rounds of gossip.
     async fn publish_counts(&self) {
         let own = self.members.own();
         // A joining node must not announce itself as a side effect: its startup decides when the others learn
@@ -42,7 +41,7 @@ impl Gossip {
             .members
             .read(|membership, now_ns| membership.news_of(std::slice::from_ref(&own.name), now_ns));
         let mut others = self.others();
-        others.retain(|other| other.is_healthy && other.member.changes.is_some());
+        others.retain(|other| other.is_healthy);
         let telling =
             others.iter().map(|other| self.call(&other.member.address, Message::News(news.clone())));
         let _ = tokio::time::timeout(PUBLISH_TIMEOUT, join_all(telling)).await;
@@ -55,22 +54,20 @@ impl ChangeCounters for GossipedCounters {
             (self.members.view(), DefaultHasher::new(), Coverage::Complete);
         let concerns = |changed: &str| changed == folder || changed.is_empty() || folder.is_empty();
         for MemberStatus { member, is_healthy, .. } in view.members() {
-            let counts = member.changes.iter().flatten().filter(|(changed, _)| concerns(changed));
+            let counts = member.changes.iter().filter(|(changed, _)| concerns(changed));
             // A process may end before it has announced its last change, so its successor counts as a change.
             (&member.name, member.incarnation).hash(&mut digest);
             counts.for_each(|count| count.hash(&mut digest));
-            coverage = coverage.max(match member.changes {
-                None => Coverage::OlderMember,
-                Some(_) if *is_healthy => Coverage::Complete,
-                Some(_) => Coverage::SilentMember,
-            });
+            if !is_healthy {
+                coverage = Coverage::SilentMember;
+            }
         }
         ChangeCounts { digest: digest.finish(), coverage }
     }
 
     fn increment(&self, folder: &str) {
         self.members.update_own(|own| {
-            *own.changes.get_or_insert_default().entry(folder.to_owned()).or_default() += 1;
+            *own.changes.entry(folder.to_owned()).or_default() += 1;
         });
     }
 

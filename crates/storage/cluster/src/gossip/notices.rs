@@ -1,6 +1,6 @@
 //! Warnings and facts about the bucket that single nodes know, collected for the status of the cluster.
 
-use super::{Gossip, Message, PRESENCE_PROTOCOL};
+use super::{Gossip, Message};
 use crate::identity::presence::Presence;
 use crate::losses::Losses;
 use base::Warnings;
@@ -23,7 +23,7 @@ const NAMES_MAX: usize = 5;
 #[derive(Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Notices {
-    /// Messages about other clusters that use the same bucket.
+    /// Messages about other clusters and outdated nodes that use the same bucket.
     conflicts: BTreeSet<String>,
     /// The reason why the bucket is unavailable, by node.
     outages: BTreeMap<Arc<str>, String>,
@@ -169,7 +169,7 @@ impl Gossip {
     pub fn notices(&self) -> BoxFuture<'_, Notices> {
         Box::pin(async move {
             let mut others = self.others();
-            others.retain(|other| other.is_healthy && other.member.protocol >= PRESENCE_PROTOCOL);
+            others.retain(|other| other.is_healthy);
             let asking = others.iter().map(|other| {
                 tokio::time::timeout(TIMEOUT, self.call(&other.member.address, Message::Notices))
             });
@@ -186,6 +186,7 @@ impl Gossip {
         let name = self.members.own().name.clone();
         let mut notices = Notices::of(&name, &self.presence, &self.warnings);
         notices.conflicts.extend(self.id_conflict.lock().clone());
+        notices.conflicts.extend(self.outdated_peers.refusals());
         notices.list_failures.extend(self.join_addresses.failure().map(|cause| (name, cause)));
         notices
     }

@@ -33,8 +33,8 @@ impl Gossip {
     ///
     /// # Errors
     /// [`ErrorKind::Conflict`] when this node must not start: its name is taken, all nodes that were found belong to another
-    /// cluster or use another bucket, or another cluster is running on its bucket. [`ErrorKind::Unavailable`] when etcd or Consul
-    /// does not tell for minutes whether there are other members.
+    /// cluster or use another bucket, a node runs a release that is too old, or another cluster is running on its bucket.
+    /// [`ErrorKind::Unavailable`] when etcd or Consul does not tell for minutes whether there are other members.
     pub fn join(&self) -> BoxFuture<'_, Result<()>> {
         Box::pin(async move {
             let has_bucket = self.keep(self.identity().read(&self.bucket).await)?;
@@ -163,6 +163,10 @@ impl Gossip {
                     refusal = refusal_of(address, error).or(refusal);
                 }
             }
+        }
+        // An outdated node ends the start even if other nodes admit this one, or if they have only told of it.
+        if let Some(refusal) = self.outdated_peers.refusals().pop() {
+            return Err(Error::new(ErrorKind::Conflict, refusal));
         }
         self.check_name().await?;
         // Members that have called this node do not count as found, because they only know it from an earlier start.

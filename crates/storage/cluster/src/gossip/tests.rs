@@ -27,7 +27,6 @@ impl Node {
         let own = Member {
             incarnation: clock.now_ns() as u64,
             state: State::Active,
-            protocol: 1,
             ..Member::new(name, &address, vec![Role::Ingester])
         };
         let join: Vec<String> = join.iter().map(|node| node.address.clone()).collect();

@@ -3,7 +3,7 @@
 //! One member, the keeper, maintains the cluster id and the presence record, so that the number of requests to the bucket does
 //! not grow with the cluster. Two keepers at a time do no harm.
 
-use super::{Gossip, PRESENCE_PROTOCOL};
+use super::Gossip;
 use crate::member::{Role, State};
 use base::{Error, ErrorKind, Result};
 use std::collections::BTreeSet;
@@ -44,7 +44,7 @@ impl Gossip {
     }
 
     /// Whether the disk, the bucket or a member has reported an id, which shows that the installation has reached its bucket before.
-    pub fn has_heard_of_id(&self) -> bool {
+    pub(super) fn has_heard_of_id(&self) -> bool {
         self.identity.lock().has_id()
     }
 
@@ -52,8 +52,7 @@ impl Gossip {
     pub(super) fn keeper(&self) -> Option<Arc<str>> {
         let view = self.members.view();
         let healthy = view.members().iter().filter(|status| status.is_healthy).map(|status| &status.member);
-        let candidates =
-            healthy.filter(|member| member.protocol >= PRESENCE_PROTOCOL && member.state != State::Leaving);
+        let candidates = healthy.filter(|member| member.state != State::Leaving);
         // Among fit nodes ingesters come first, because the credentials of other roles may not allow writes to the bucket.
         let keeper = candidates
             .min_by_key(|member| (member.unfitness.is_some(), !member.roles.contains(&Role::Ingester)));

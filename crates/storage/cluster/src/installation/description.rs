@@ -14,7 +14,7 @@ type UnknownFields = BTreeMap<String, serde_json::Value>;
 pub struct Description {
     /// Id of the installation, as in the object `cluster/id`. It is empty until a server has read that object.
     pub id: String,
-    /// Whether the installation began on an empty storage with a release that has this record. `None` until `id` is known.
+    /// Written as `true`, and never read. The previous release raises health alerts by default only if it is `true`.
     pub is_new: Option<bool>,
     /// The result of the store's check, once the store has passed it.
     pub store_check: Option<String>,

@@ -18,8 +18,7 @@ const IDS_MAX: usize = 16;
 pub struct DiskNote {
     /// Ids of the installations that a server on this disk has been part of or has replaced, oldest first.
     pub ids: Vec<String>,
-    /// [`super::Description::is_new`] of the last installation in `ids`. While `ids` is empty, it says
-    /// whether the disk was new.
+    /// Written as `true`, and never read. The previous release copies it into [`super::Description::is_new`].
     pub is_new: bool,
 }
 

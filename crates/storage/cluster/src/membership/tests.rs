@@ -1,5 +1,5 @@
 use super::*;
-use crate::member::{PROTOCOL, Role, State};
+use crate::member::{Role, State};
 use crate::view::View;
 use rand::SeedableRng as _;
 use rand::rngs::StdRng;
@@ -8,7 +8,6 @@ fn member(name: &str, incarnation: u64) -> Member {
     Member {
         incarnation,
         state: State::Active,
-        protocol: 1,
         ..Member::new(name, &format!("{name}:9095"), vec![Role::Ingester])
     }
 }
@@ -127,6 +126,9 @@ fn the_dead_are_unhealthy_until_their_records_are_dropped_for_good() {
     network.nodes[3] = None;
     let rounds = network.rounds_to_agree(30);
     assert!((9..=16).contains(&rounds), "{rounds} rounds");
+    for node in network.nodes.iter_mut().flatten() {
+        node.release("node-003", "disk of node-003");
+    }
     for _ in 0..RECORD_EXPIRY_NS / ROUND_NS + 15 {
         network.round();
     }
@@ -236,48 +238,12 @@ fn read_only_nodes_lead_nothing_unless_they_are_many() {
 }
 
 #[test]
-fn a_record_without_a_disk_gives_way_to_the_complete_one() {
-    let complete = Member { disk: "1c".into(), copies_number: 5, ..member("b", 1) };
-    // As a node passes it on that does not know disks.
-    let cut = member("b", 1);
-    let mut node = Membership::new(member("a", 1), 0);
-    for (record, heartbeat) in [(&cut, 1), (&complete, 2), (&cut, 3)] {
-        let news = NewsEntry { member: Arc::new(record.clone()), heartbeat, age_ns: 0 };
-        node.merge(News { entries: vec![news], ..News::default() }, 0).unwrap();
-    }
-    let members = node.members(0);
-    assert_eq!(*members.last().unwrap().member, complete);
-    // The next version comes cut first. The node has not lost its disk.
-    let next = Member { version: 2, is_ready: true, ..complete.clone() };
-    for (record, expected) in [(Member { version: 2, ..cut }, &complete), (next.clone(), &next)] {
-        let news = NewsEntry { member: Arc::new(record), heartbeat: 4, age_ns: 0 };
-        node.merge(News { entries: vec![news], ..News::default() }, 0).unwrap();
-        assert_eq!(*node.members(0).last().unwrap().member, *expected);
-    }
-}
-
-#[test]
-fn announcements_are_not_relied_on_beside_an_older_node_or_an_unknown_server() {
+fn announcements_are_not_relied_on_beside_an_unknown_server() {
     let all_announce = |node: &Membership| View::new(node, 0).all_announce_changes();
-    let hear = |node: &mut Membership, incarnation, protocol| {
-        let member = Arc::new(Member { protocol, ..member("b", incarnation) });
-        node.merge(
-            News { entries: vec![NewsEntry { member, heartbeat: 0, age_ns: 0 }], ..News::default() },
-            0,
-        )
-        .unwrap();
-    };
-    let mut node = Membership::new(Member { protocol: PROTOCOL, ..member("a", 1) }, 0);
+    let mut node = Membership::new(member("a", 1), 0);
     assert!(!all_announce(&node), "the bucket has not told its disks");
     node.set_missing_disks(Vec::new());
     assert!(all_announce(&node));
-    // The other node is upgraded, and then goes back.
-    for (incarnation, protocol, expected) in
-        [(1, 3, false), (2, PROTOCOL, true), (3, 3, false), (4, PROTOCOL, true)]
-    {
-        hear(&mut node, incarnation, protocol);
-        assert_eq!(all_announce(&node), expected, "{incarnation}");
-    }
     node.set_missing_disks(vec![Disk { id: "1".into(), node: "c".into(), number: 1, copies: Vec::new() }]);
     assert!(!all_announce(&node));
 }

@@ -115,7 +115,7 @@ pub async fn tell_new_id(transport: &dyn Transport, members: &Members) {
 async fn send_to_all(transport: &dyn Transport, members: &Members, news: News) -> Vec<Answer> {
     let (view, own) = (members.view(), members.own());
     let others = view.members().iter().filter(|status| status.is_healthy).map(|status| &status.member);
-    let witnesses = others.filter(|member| member.name != own.name && member.tells_reach());
+    let witnesses = others.filter(|member| member.name != own.name);
     let call = |member: &Member| Call { news: news.clone(), ..Call::new(member, own.disk.clone()) };
     join_all(witnesses.map(|member| send(transport, member, call(member))))
         .await

@@ -8,12 +8,7 @@ use base::Clock;
 use bucket::Bucket;
 
 fn member(name: &str, zone: &str) -> Member {
-    Member {
-        zone: zone.to_owned(),
-        state: State::Active,
-        protocol: 1,
-        ..Member::new(name, name, vec![Role::Ingester])
-    }
+    Member { zone: zone.to_owned(), state: State::Active, ..Member::new(name, name, vec![Role::Ingester]) }
 }
 
 /// Followers of `own` among `members` with their zones.
@@ -41,15 +36,15 @@ fn followers_are_the_next_by_name() {
 }
 
 #[test]
-fn a_release_that_cannot_read_compressed_copies_gets_none() {
-    for (stored, expected) in [(2, &["b", "c"][..]), (3, &["c"])] {
+fn a_release_that_cannot_read_the_format_version_gets_no_copies() {
+    for (stored, expected) in [(4, &["b", "c"][..]), (5, &["c"])] {
         let member = |name, reads| {
             let format =
                 FormatRecord { release: String::new(), reads, stored: Some(stored), wait: Wait::default() };
             Member { format: Some(format), ..member(name, "") }
         };
-        let mut membership = Membership::new(member("a", 3), 0);
-        for (name, reads) in [("b", 2), ("c", 3)] {
+        let mut membership = Membership::new(member("a", 5), 0);
+        for (name, reads) in [("b", 4), ("c", 5)] {
             membership.merge(Membership::new(member(name, reads), 0).news_of(&[name.into()], 0), 0).unwrap();
         }
         let view = View::new(&membership, 0);

@@ -16,12 +16,6 @@ use tokio::task::JoinHandle;
 /// Time between two questions of a follower.
 const TICK: Duration = Duration::from_millis(500);
 
-#[derive(Clone, Copy, PartialEq)]
-enum Release {
-    Current,
-    Earlier,
-}
-
 struct Node {
     bucket: Bucket,
     clock: Clock,
@@ -39,13 +33,13 @@ impl Cluster {
         let mut cluster =
             Self { network: MemoryNetwork::default(), objects: Bucket::memory(), nodes: Vec::new() };
         for _ in 0..count {
-            cluster.add(Release::Current).await;
+            cluster.add().await;
         }
         cluster.pass(3).await;
         cluster
     }
 
-    async fn add(&mut self, release: Release) {
+    async fn add(&mut self) {
         let (name, address) =
             (format!("n{}", self.nodes.len()), format!("127.0.0.1:{}", self.nodes.len() + 1));
         let (bucket, clock) = (self.objects.reconnect(), Clock::paused());
@@ -57,9 +51,7 @@ impl Cluster {
         let (members, identity) = (Members::new(own, clock.clone()), Identity::new(&bucket, ""));
         let transport = self.network.transport(&address);
         let gossip = Gossip::new(members, transport, bucket.clone(), identity, join, &Registry::default());
-        if release == Release::Current {
-            gossip.count_changes();
-        }
+        gossip.count_changes();
         self.network.serve(&address, OPERATION, gossip.clone());
         gossip.join().await.unwrap();
         gossip.announce().await;
@@ -159,27 +151,4 @@ async fn the_changes_of_a_silent_node_are_found_in_the_bucket() {
     assert!(cluster.delay("rules", 1, crash).await <= Duration::from_secs(12));
     // It may be alive behind a partition, where it deletes the mark as a command does.
     assert!(cluster.delay("rules", 2, write(&cluster.objects, "rules")).await <= Duration::from_secs(2));
-}
-
-#[tokio::test(start_paused = true)]
-async fn an_earlier_release_gets_the_mark_and_is_listed_for() {
-    let mut cluster = Cluster::start(2).await;
-    let mark = cluster.objects.change_mark(Duration::ZERO).await.unwrap();
-    write(&cluster.nodes[0].bucket, "rules").await;
-    cluster.add(Release::Earlier).await;
-    cluster.pass(2).await;
-    assert_ne!(
-        cluster.objects.change_mark(Duration::ZERO).await,
-        Some(mark),
-        "it may have listed before the change"
-    );
-    let earlier = &cluster.nodes[2];
-    assert_eq!(earlier.count("rules").await, 1);
-    write(&cluster.nodes[0].bucket, "rules").await;
-    assert_eq!(earlier.count("rules").await, 2);
-    assert!(cluster.delay("rules", 3, write(&earlier.bucket, "rules")).await <= Duration::from_secs(2));
-    for count in 1..4 {
-        let delay = cluster.delay("access", count, write_silently(&earlier.bucket, "access")).await;
-        assert!(delay < Duration::from_secs(8), "{delay:?}");
-    }
 }

@@ -2,6 +2,7 @@
 //! time.
 
 use super::*;
+use crate::format_record::{FormatRecord, Wait};
 use crate::identity::SingleServerClaim;
 use crate::installation::InstallationRecord;
 use crate::memory_network::{Fault, MemoryNetwork};
@@ -12,6 +13,8 @@ use tempfile::TempDir;
 use tokio::time::{sleep, timeout};
 
 const ID: &str = "cluster/id";
+const PREVIOUS_RELEASE: &str = "0.3.0 (commit 6c974bc)";
+const OUTDATED_RELEASE: &str = "0.2.0 (commit d831690)";
 
 struct World {
     network: MemoryNetwork,
@@ -26,6 +29,7 @@ struct Setup {
     join: Vec<String>,
     store: KvStoreConfig,
     key: &'static str,
+    release: &'static str,
     bucket: Bucket,
     disk: TempDir,
 }
@@ -48,6 +52,10 @@ fn address(port: u16) -> String {
     format!("127.0.0.1:{port}")
 }
 
+fn format_of(release: &str) -> FormatRecord {
+    FormatRecord { release: release.to_owned(), reads: 4, stored: None, wait: Wait::default() }
+}
+
 impl World {
     fn new() -> Self {
         Self { network: MemoryNetwork::default(), bucket: Bucket::memory(), starts: AtomicU64::new(1) }
@@ -56,13 +64,14 @@ impl World {
     fn setup(&self, name: &'static str, port: u16, join: &[u16]) -> Setup {
         let (join, disk) = (join.iter().copied().map(address).collect(), tempfile::tempdir().unwrap());
         let (store, bucket) = (KvStoreConfig::default(), self.bucket.reconnect());
-        Setup { name, port, join, store, key: "first", bucket, disk }
+        Setup { name, port, join, store, key: "first", release: PREVIOUS_RELEASE, bucket, disk }
     }
 
     async fn start(&self, setup: &Setup) -> Result<Process> {
         let (bucket, address) = (&setup.bucket, address(setup.port));
         let own = Member {
             incarnation: self.starts.fetch_add(1, Ordering::Relaxed),
+            format: Some(format_of(setup.release)),
             ..Member::new(setup.name, &address, vec![Role::Ingester])
         };
         let join = JoinAddresses::new(&setup.join, &own.name, bucket)?.with_key_value_store(
@@ -342,7 +351,7 @@ async fn both_sides_of_a_partition_say_so_and_remember_each_other() {
     set_fault(Some(Fault::Refuses));
     for silence_ns in [2 * crate::membership::UNHEALTHY_NS, crate::membership::RECORD_EXPIRY_NS] {
         for (process, other) in [(&a, "b"), (&b, "a")] {
-            process.gossip.members.release(other, &crate::member::unknown_disk_of(other));
+            process.gossip.members.release(other, &format!("disk of {other}"));
             process.gossip.members.clock().advance(silence_ns);
         }
         sleep(Duration::from_secs(60)).await;
@@ -435,4 +444,85 @@ async fn nodes_that_start_in_a_partition_expect_strangers_until_they_meet() {
     cut(None);
     sleep(JOIN_INTERVAL).await;
     assert!(!nodes.iter().any(expects_strangers));
+}
+
+fn refusal_of_outdated(name: &str) -> String {
+    format!(
+        "node {name:?} runs {OUTDATED_RELEASE}, but a rolling upgrade needs 0.3.0 or later on every node; stop all nodes and upgrade \
+         them together"
+    )
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_outdated_cluster_is_upgraded_only_with_all_nodes_stopped() {
+    let world = World::new();
+    let mut a = Setup { release: OUTDATED_RELEASE, ..world.setup("a", 1, &[2]) };
+    let b = world.setup("b", 2, &[1]);
+    let outdated = world.run(&a).await;
+    let id = world.id().await;
+    assert_eq!(world.refusal(&b).await, refusal_of_outdated("a"));
+
+    // The outdated node is killed, so its presence record stays in the bucket.
+    drop(outdated);
+    assert_eq!(world.bucket.list("cluster/presence").await.unwrap().len(), 1);
+    a.release = PREVIOUS_RELEASE;
+    let upgraded = world.start_at_once(&a).await;
+    let _b = world.start_at_once(&b).await;
+    assert_eq!(upgraded.gossip.members.view().members().len(), 2);
+    assert_eq!(upgraded.gossip.notices().await.problems(), [""; 0]);
+    assert_eq!(world.id().await, id);
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_outdated_node_that_joins_is_cut_off_and_reported_until_it_is_upgraded() {
+    let world = World::new();
+    let a = world.run(&world.setup("a", 1, &[1])).await;
+    sleep(UNSETTLED_TIME).await;
+    assert!(!a.gossip.members.view().may_have_strangers());
+
+    let mut b = Setup { release: OUTDATED_RELEASE, ..world.setup("b", 2, &[1]) };
+    let outdated = world.start_at_once(&b).await;
+    assert!(a.gossip.members.view().may_have_strangers(), "queries look for its rows");
+    sleep(Duration::from_secs(100)).await;
+    let error = outdated.gossip.exchange(&address(1)).await.unwrap_err();
+    assert!(error.to_string().contains(&refusal_of_outdated("b")), "{error}");
+    assert_eq!(a.gossip.members.view().members().len(), 1);
+    assert_eq!(a.gossip.notices().await.problems(), [refusal_of_outdated("b")]);
+
+    drop(outdated);
+    b.release = PREVIOUS_RELEASE;
+    let _b = world.run(&b).await;
+    assert_eq!(a.gossip.members.view().members().len(), 2);
+    assert_eq!(a.gossip.notices().await.problems(), [""; 0]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_outdated_node_that_another_member_tells_of_counts_only_while_it_runs() {
+    let world = World::new();
+    let a = world.run(&world.setup("a", 1, &[1])).await;
+    let outdated = Member { format: Some(format_of(OUTDATED_RELEASE)), ..Member::new("c", "", Vec::new()) };
+    let heard_at_zero = Membership::new(outdated, 0);
+    let sender = SenderInfo { name: "b".into(), ..a.gossip.speaker() };
+    for (age_ns, problems) in
+        [(2 * crate::membership::UNHEALTHY_NS, vec![]), (0, vec![refusal_of_outdated("c")])]
+    {
+        let news = heard_at_zero.news_of(&["c".into()], age_ns);
+        a.gossip.check(&sender, Some(&news)).unwrap();
+        a.gossip.merge(news);
+        assert_eq!(a.gossip.members.view().members().len(), 1);
+        assert_eq!(a.gossip.notices().await.problems(), problems);
+    }
+    sleep(Duration::from_secs(61)).await;
+    assert_eq!(a.gossip.notices().await.problems(), [""; 0]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_node_that_names_no_format_version_is_refused_at_its_first_message() {
+    let world = World::new();
+    let a = world.run(&world.setup("a", 1, &[1])).await;
+    let call = br#"{"from":{"cluster":{"label":"","id":null,"bucket":"memory"},"name":"b","incarnation":7},
+        "message":{"Digest":{"entries":[]}}}"#;
+    let error = a.gossip.receive(call).await.unwrap_err();
+    assert_eq!(error.kind(), base::ErrorKind::Conflict);
+    assert!(error.to_string().contains("stop all nodes and upgrade them together"), "{error}");
 }

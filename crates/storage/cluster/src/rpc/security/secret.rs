@@ -177,8 +177,7 @@ struct KeyByName(Vec<SharedKey>);
 impl ResolvesServerCert for KeyByName {
     fn resolve(&self, client: ClientHello<'_>) -> Option<Arc<CertifiedKey>> {
         let wanted = self.0.iter().find(|key| client.server_name() == Some(&key.name));
-        // A client that names no key is of an older release, and knows only one secret. While the secret is being changed, that
-        // is the previous secret, whose key is last.
+        // A client that asks for an unknown key is shown another one, which tells it that the secrets differ.
         wanted.or(self.0.last()).map(|key| key.key.clone())
     }
 

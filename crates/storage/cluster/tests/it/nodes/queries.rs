@@ -3,19 +3,16 @@
 use super::cluster::{Cluster, batch, selection};
 use base::ByteBudget;
 use base::unit::HOUR_NS;
-use bytes::Bytes;
 use cluster::gather::{COUNT, RECENT};
 use cluster::memory_network::Fault;
-use cluster::transport::Service;
 use futures_util::{StreamExt as _, TryStreamExt as _};
 use model::{
-    BoxFuture, Completeness, Direction, FollowEvent, Predicate, Projection, RecordFilter, Reduction, Run,
-    Select as _, Selection, Signal, StreamQuery, Tenant, TimeGrid, TimeRange,
+    Completeness, Direction, FollowEvent, Predicate, Projection, RecordFilter, Reduction, Run, Select as _,
+    Selection, Signal, StreamQuery, Tenant, TimeGrid, TimeRange,
 };
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
-use std::time::Duration;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn rows_of_all_nodes_are_found_once() {
@@ -292,26 +289,9 @@ async fn replaced_blocks_outlive_running_queries_although_their_tombstones_look_
     }
 }
 
-/// A service of a release that knows no searches of text and metadata.
-struct EarlierRelease(Arc<dyn Service>);
-
-impl Service for EarlierRelease {
-    fn answer(&self, body: Bytes, timeout: Duration) -> BoxFuture<'_, base::Result<Bytes>> {
-        if String::from_utf8_lossy(&body).contains(r#"{"record":"#) {
-            return Box::pin(async { Err(base::Error::invalid("unknown variant `record`")) });
-        }
-        self.0.answer(body, timeout)
-    }
-}
-
 #[tokio::test(flavor = "multi_thread")]
-async fn searches_work_beside_nodes_of_an_earlier_release() {
+async fn other_nodes_search_text_and_metadata() {
     let cluster = Cluster::start(3, 1).await;
-    for node in [1, 2] {
-        for (operation, service) in cluster.process(node).joined.services() {
-            cluster.network.serve(&cluster.nodes[node].name, operation, Arc::new(EarlierRelease(service)));
-        }
-    }
     let (padding, mut expected) = ("x".repeat(1000), Vec::new());
     for ts_ns in 1..=600 {
         let text = format!("{ts_ns} {} {padding}", if ts_ns % 50 == 0 { "Timeout" } else { "fine" });
