@@ -6,13 +6,12 @@ mod access_report;
 mod alerts;
 mod bucket_move;
 mod disk_peers;
-mod disk_traces;
 mod disk_watch;
 mod document_peers;
 mod document_repair;
 mod ha_keepers;
 mod http;
-mod ingest_rule_peers;
+mod line_times;
 mod peer_reports;
 mod record;
 mod rules;
@@ -25,7 +24,7 @@ mod volume;
 
 pub use alerts::{EVALUATION_WAIT, Rulers};
 pub use disk_peers::DiskReports;
-pub use http::{AlertChoice, HttpCluster, OwnHealth};
+pub use http::{HttpCluster, OwnHealth};
 pub use slos::SloPeers;
 pub use time_peers::ClusterTime;
 
@@ -120,8 +119,6 @@ pub struct ClusterNode {
     /// Name of a running node whose disk has the same id as this node's disk, as after cloning a volume.
     original: Option<Arc<str>>,
     alerting: AlertingSwitch,
-    /// Whether the data directory is new, or belongs to a new installation.
-    is_disk_new: bool,
     warnings: base::Warnings,
     /// Set by [`ClusterNode::take_part_in`].
     bucket_move: Option<Arc<bucket::Move>>,
@@ -160,20 +157,16 @@ impl ClusterNode {
         registry: &Registry,
         release: String,
     ) -> Result<Self> {
-        let (traces, reads) = (disk_traces::read(&config.wal_directory()), bucket::formats::NEWEST_VERSION);
+        let reads = bucket::formats::NEWEST_VERSION;
         let record = FormatRecord { release, reads, stored: None, wait: Wait::default() };
         let mut node = Self::find_members(config, bucket, registry, record).await?;
         let data = Path::new(&config.common.path_prefix);
-        let disk = NotedDisk::open(data.to_owned(), traces.version.is_none());
+        let disk = NotedDisk::open(config);
         let (record, id) = (node.record.clone(), node.id_source());
         RecordUpkeep { bucket: bucket.clone(), record, disk: disk.clone(), id }.start().await;
-        node.is_disk_new = disk.is_installation_new();
         node.alerting = AlertingSwitch::open(config, bucket, disk).await?;
-        let format = FormatVersion::open(bucket, &node.members, data, traces, registry).await?;
-        base::task::spawn(
-            "bucket_admission",
-            record::admit_when_described(bucket.clone(), format.clone(), node.record.clone()),
-        );
+        let format = FormatVersion::open(bucket, &node.members, data, registry).await?;
+        base::task::spawn("bucket_admission", record::admit_when_described(bucket.clone(), format.clone()));
         let _ = node.format.set(format);
         Ok(node)
     }
@@ -185,18 +178,6 @@ impl ClusterNode {
             Some(gossip) => gossip.installation_id(),
             None => claim.as_ref()?.installation_id(),
         })
-    }
-
-    /// Returns a function that reports whether the installation is new, or `None` while only the
-    /// installation's record could decide that. An installation that has never reached its bucket has no
-    /// record, and must still be able to report that it is new.
-    pub fn newness(&self) -> impl Fn() -> Option<bool> + Send + Sync + use<> {
-        let (record, is_disk_new) = (self.record.clone(), self.is_disk_new);
-        let gossip = self.network.as_ref().map(|network| network.gossip.clone());
-        move || {
-            let has_no_past = is_disk_new && !gossip.as_ref().is_some_and(|gossip| gossip.has_heard_of_id());
-            record.current().description.is_new.or(has_no_past.then_some(true))
-        }
     }
 
     async fn find_members(
@@ -236,8 +217,7 @@ impl ClusterNode {
         record: Arc<InstallationRecord>,
         transport: Arc<dyn Transport>,
     ) -> Self {
-        let disks =
-            DiskList::new(bucket.clone(), bucket.clock().clone()).with_cluster(transport.has_others());
+        let disks = DiskList::new(bucket.clone(), bucket.clock().clone());
         Self {
             own_disk: Arc::new(OwnDisk::new(members.clone(), transport)),
             sources: Sources::start(members.clone(), bucket.clock().clone(), registry.clone()),
@@ -255,7 +235,6 @@ impl ClusterNode {
             format: OnceLock::new(),
             disks: Arc::new(disks),
             alerting: AlertingSwitch::default(),
-            is_disk_new: false,
             warnings: registry.warnings().clone(),
             bucket_move: None,
             wal_directory: config.wal_directory(),
@@ -437,7 +416,7 @@ impl ClusterNode {
 
     /// Returns the division of work that decides which blocks this process compacts and deletes.
     pub fn division(&self) -> Division {
-        let (members, bucket) = (self.members.clone(), self.disks.bucket().clone());
+        let members = self.members.clone();
         let rank_for = move |work: &str| {
             let (ranked, view) = (members.ranked(Role::Compactor, work), members.view());
             Some(Rank {
@@ -446,10 +425,8 @@ impl ClusterNode {
             })
         };
         match self.claim.clone() {
-            Some(claim) => {
-                Division::new(Arc::new(move |_| claim.is_undisputed().then_some(Rank::ALONE)), bucket)
-            }
-            None => Division::new(Arc::new(rank_for), bucket),
+            Some(claim) => Division::new(Arc::new(move |_| claim.is_undisputed().then_some(Rank::ALONE))),
+            None => Division::new(Arc::new(rank_for)),
         }
     }
 
@@ -583,7 +560,7 @@ impl ClusterNode {
         let view = self.members.view();
         view.ingesters().any(|status| {
             let member = &status.member;
-            let serves = (member.is_ready || !member.reports()) && member.unfitness.is_none();
+            let serves = member.is_ready && member.unfitness.is_none();
             !view.is_own(&member.name) && status.is_healthy && member.is_active_ingester() && serves
         })
     }
@@ -677,8 +654,8 @@ impl ClusterNode {
     }
 }
 
-/// Tells `bucket` which other servers may change it. The answer is `expected`, or unknown if there are nodes
-/// of older releases or disks of servers that are not members.
+/// Tells `bucket` which other servers may change it. The answer is `expected`, or unknown if there are disks
+/// of servers that are not members.
 fn watch_other_servers(bucket: &Bucket, members: &Members, expected: OtherServers) {
     let members = members.clone();
     bucket.set_other_servers(move || {

@@ -25,7 +25,6 @@ pub fn start(
         quotas.clone(),
         core.clock.clone(),
     ));
-    node.share_ingest_rules(&store);
     let followed = store.clone();
     base::task::spawn_restarting("ingest_rule_store", move || followed.clone().run());
     let rules = TenantRules::new(HashKey::of_config(config), Some(store.clone()), registry.clone());

@@ -4,7 +4,6 @@
 //! during an outage from its local copy.
 
 mod edit;
-mod peers;
 
 pub use edit::{Edit, TEXT_BYTES};
 
@@ -58,7 +57,8 @@ pub struct RuleList {
     /// Author of the last change; empty on a server without authentication.
     pub updated_by: String,
     saved_ns: SaveTimes,
-    text: String,
+    /// Size of the document.
+    text_bytes: u64,
     /// Reason why the document cannot be read.
     damage: Option<String>,
     compile_error: OnceLock<Option<String>>,
@@ -170,16 +170,16 @@ impl IngestRuleStore {
         let list = match serde_json::from_str(text) {
             Ok(Content { rules, updated_ns, updated_by, saved_ns }) => {
                 let mut charge = self.quotas.charge(tenant, ObjectKind::IngestRule);
-                charge.set(if rules.is_empty() { 0 } else { text.len() as u64 * PARSED_FACTOR });
-                let (rules, text, _charge) = (rules.into(), text.to_owned(), Some(charge));
+                let text_bytes = text.len() as u64;
+                charge.set(if rules.is_empty() { 0 } else { text_bytes * PARSED_FACTOR });
                 RuleList {
                     version,
-                    rules,
+                    rules: rules.into(),
                     updated_ns,
                     updated_by,
                     saved_ns,
-                    text,
-                    _charge,
+                    text_bytes,
+                    _charge: Some(charge),
                     ..RuleList::default()
                 }
             }

@@ -135,7 +135,7 @@ impl IngestRuleStore {
     }
 
     fn check_growth(&self, tenant: &Tenant, before: &RuleList, count: usize, bytes: u64) -> Result<()> {
-        let (kind, added_bytes) = (ObjectKind::IngestRule, bytes.saturating_sub(before.text.len() as u64));
+        let (kind, added_bytes) = (ObjectKind::IngestRule, bytes.saturating_sub(before.text_bytes));
         if count > before.rules.len() {
             self.quotas.check_count(tenant, kind, count)?;
         }

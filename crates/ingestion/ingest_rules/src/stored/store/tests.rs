@@ -171,21 +171,6 @@ async fn the_first_format_stays_readable_and_an_unknown_one_stops_pushes_until_i
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_node_of_an_earlier_release_gets_the_rules_that_it_lacks() {
-    let node = Node::fresh(&Bucket::memory());
-    node.edit(Edit::Add(rule("a")), None).await.unwrap();
-    sleep(Duration::from_secs(7)).await;
-    let answer = |request: &str| -> serde_json::Value {
-        serde_json::from_slice(&node.store.answer_peer(request.as_bytes()).unwrap()).unwrap()
-    };
-    assert_eq!(answer(r#"{"fake":1}"#), serde_json::json!({"listed": {"fake": 1}, "newer": []}));
-    assert_eq!(
-        answer("{}")["newer"],
-        serde_json::json!([["fake", 1, node.store.known(&Tenant::single()).text]])
-    );
-}
-
-#[tokio::test(start_paused = true)]
 async fn twenty_writers_succeed_and_a_removed_tenant_starts_anew() {
     let (objects, tenant) = (Bucket::memory(), Tenant::single());
     let nodes = [(); 2].map(|()| Node::fresh(&objects));

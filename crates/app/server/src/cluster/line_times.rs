@@ -1,5 +1,4 @@
-//! Coordinates the timestamps of identical log lines across nodes. Also serves the stored ingest rules to
-//! nodes of earlier releases, which request them while the bucket is down.
+//! Coordinates the timestamps of identical log lines across nodes.
 
 use super::ClusterNode;
 use base::{Clock, Result};
@@ -8,22 +7,14 @@ use cluster::distribute::Relay;
 use cluster::transport::Service;
 use config::Config;
 use futures_util::future::BoxFuture;
-use ingest_rules::stored::IngestRuleStore;
 use ingest_rules::{SharedTimes, TenantRules};
 use model::Tenant;
 use std::sync::Arc;
 use std::time::Duration;
 
-const OPERATION: &str = "ingest_rules";
 const LINE_TIMES: &str = "line_times";
 
 impl ClusterNode {
-    /// Lets `store` answer the other nodes.
-    pub fn share_ingest_rules(&self, store: &Arc<IngestRuleStore>) {
-        let Some(network) = &self.network else { return };
-        network.services.add(OPERATION, Arc::new(RuleService(store.clone())));
-    }
-
     /// Lets `rules` give distinct timestamps to identical log lines that arrive at different nodes.
     pub fn share_line_times(&self, rules: TenantRules, config: &Config, clock: &Clock) -> Arc<TenantRules> {
         let Some(network) = &self.network else { return Arc::new(rules) };
@@ -32,15 +23,6 @@ impl ClusterNode {
         let rules = Arc::new(rules.in_cluster(config, Arc::new(TimeRelay(relay))));
         network.services.add(LINE_TIMES, Arc::new(TimeService(rules.clone(), clock.clone())));
         rules
-    }
-}
-
-struct RuleService(Arc<IngestRuleStore>);
-
-impl Service for RuleService {
-    fn answer(&self, body: Bytes, _timeout: Duration) -> BoxFuture<'_, Result<Bytes>> {
-        let store = self.0.clone();
-        Box::pin(base::task::run_blocking(move || store.answer_peer(&body).map(Bytes::from)))
     }
 }
 
