@@ -58,8 +58,7 @@ pub enum Proof {
     Credential(String),
     /// The person whom a trusted proxy names.
     Proxy(Person),
-    /// The person of a verified access token, the token's expiry time in Unix nanoseconds, and its limit, if any. An older node
-    /// rejects a proof that has a limit.
+    /// The person of a verified access token, the token's expiry time in Unix nanoseconds, and its limit, if any.
     AccessToken(
         Person,
         i64,

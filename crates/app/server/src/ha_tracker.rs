@@ -1,5 +1,4 @@
-//! Saves the elected replica of each Prometheus HA pair in the bucket, for restarts and for nodes of earlier
-//! releases.
+//! Saves the elected replica of each Prometheus HA pair in the bucket, for restarts.
 
 use crate::cluster::ClusterNode;
 use base::unit::MS_NS;

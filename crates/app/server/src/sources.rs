@@ -248,10 +248,9 @@ impl Sources {
         if can_judge {
             scrapes.end_removed(&name, self.stops.awake_since_ns(now_ns).unwrap_or(now_ns), now_ns);
         }
-        // A node of an earlier release may have taken over any target, and stores no records.
-        let is_job = |source: &Source| source.kind == SourceKind::Scraper && *source != Source::any_scraper();
+        // A node whose sources are unknown may have taken over any target.
         let mut active = peers.iter().filter(|peer| peer.state == PeerState::Active);
-        if active.any(|peer| peer.has_unknown_sources || peer.announcement.sources.iter().any(is_job)) {
+        if active.any(|peer| peer.has_unknown_sources) {
             return Vec::new();
         }
         scrapes.stops(now_ns.min(*self.read_ns.lock()), &lags_ns)
@@ -285,7 +284,7 @@ fn distributor() -> Source {
 }
 
 /// Describes a member for the tracker. `takes_pushes` says whether the member is a distributor now. That is
-/// derived from its roles, which every release reports.
+/// derived from its roles.
 fn peer(status: &MemberStatus, takes_pushes: bool) -> Peer {
     let member = &status.member;
     let state = match member.state {

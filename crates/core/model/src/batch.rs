@@ -113,7 +113,7 @@ impl Batch {
         Header::take(&mut bytes).map(|header| (header.signal, header.tenant))
     }
 
-    /// Whether an encoded batch is compressed. Releases before format version 3 cannot read it then.
+    /// Whether an encoded batch is compressed.
     pub fn is_compressed(bytes: &[u8]) -> bool {
         compressed::is_compressed(bytes)
     }

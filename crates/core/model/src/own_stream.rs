@@ -149,11 +149,7 @@ impl OwnStream {
             batch.add_rows(self.labels().as_ref(), rows);
             // A backfill batch has no rate limit, so a flood of changes or alerts cannot keep a line out.
             let batch = batch.build().into_backfill();
-            // Nodes of earlier releases exempt only imports from the limit on streams. Tails skip imports, so an import is only
-            // the fallback.
-            if !logs.append(batch.clone()).await?.rejected.is_empty()
-                && !logs.append(batch.into_import()).await?.rejected.is_empty()
-            {
+            if !logs.append(batch).await?.rejected.is_empty() {
                 return Err(Error::limit(format!("a limit of the tenant {tenant} rejects {}", self.job())));
             }
         }

@@ -14,7 +14,7 @@ use bytes::Bytes;
 use std::sync::Arc;
 
 /// The [`RecentLogs::catalogue_entry`] of a node that started without the bucket, and may therefore have forgotten entries that
-/// it had applied. Nodes of an older release react to this value by reading the newest entry from the bucket.
+/// it had applied.
 pub const UNCONFIRMED_ENTRY: u64 = u64::MAX;
 
 /// Rows of one node that are in no block yet.

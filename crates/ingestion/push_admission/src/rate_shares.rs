@@ -2,8 +2,8 @@
 //!
 //! Each distributor measures the *demand* on its limits: the traffic that senders offer, accepted or not, as a fraction of the limit. A
 //! distributor with significant demand asks its peers for their demands and takes the remainder. If total demand exceeds the limit, the
-//! busiest distributors get equal shares (max-min fairness). A peer that does not answer is assumed to use an equal share, which is the
-//! most that an earlier release uses. So no distributor ever gets less than an equal share, and no push waits for another node.
+//! busiest distributors get equal shares (max-min fairness). A peer that does not answer is assumed to use an equal share.
+//! So no distributor ever gets less than an equal share, and no push waits for another node.
 
 use crate::RateLimit;
 use crate::rate_limiter::BUCKETS_MAX;

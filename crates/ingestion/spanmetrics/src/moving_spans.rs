@@ -6,8 +6,7 @@
 //! ```
 //!
 //! Texts begin with their length. Numbers of several bytes are little-endian. Two flags each add a dimension at the end: first
-//! a weight other than 1 in decimal digits, then the encoded access labels in hexadecimal digits. Older nodes ignore these flags
-//! and further dimensions.
+//! a weight other than 1 in decimal digits, then the encoded access labels in hexadecimal digits.
 
 use crate::graph::{RequestKey, Side, WaitingSpan};
 use base::{Error, Result, hex};

@@ -41,8 +41,7 @@ impl Source {
         Self { kind, name: String::new(), feed }
     }
 
-    /// The catch-all source that a node announces in place of its individual scrape jobs. Earlier releases announce each job and read no
-    /// scrape records; they treat this source as having taken over all jobs.
+    /// The catch-all source that a node announces in place of its individual scrape jobs.
     pub fn any_scraper() -> Self {
         Self::new(SourceKind::Scraper, Feed::series(None, LabelValues::default()))
     }

@@ -34,7 +34,7 @@ pub struct Peer {
     pub name: Arc<str>,
     pub state: PeerState,
     pub announcement: Announcement,
-    /// Whether the peer runs a release that announces nothing, so that it may have any source.
+    /// Whether the peer has no announcement that this node can read, so that it may have any source.
     pub has_unknown_sources: bool,
 }
 

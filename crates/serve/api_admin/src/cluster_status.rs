@@ -24,15 +24,13 @@ struct Status<'a> {
     problems: Vec<&'a str>,
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     only_lost_blocks: bool,
-    /// Begins with the `warnings`, because older clients show only this list.
+    /// Begins with the `warnings`.
     notes: Vec<&'a str>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     warnings: Vec<&'a str>,
     #[serde(skip_serializing_if = "Option::is_none")]
     flush_failure: Option<&'a str>,
     findings: Vec<Finding<'a>>,
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
-    offers_alerts: bool,
     ingesters: Vec<Ingester>,
     #[serde(skip_serializing_if = "Option::is_none")]
     format: Option<api_common::format_version::FormatInfo>,
@@ -97,7 +95,6 @@ pub async fn status(State(context): State<Context>, params: Params) -> HttpResul
                 warnings: health.texts(false),
                 flush_failure: flush_failure.map(|problem| problem.text.as_str()),
                 findings: health.problems.iter().map(Finding::from).collect(),
-                offers_alerts: health.offers_alerts,
                 ingesters: members.into_iter().map(ingester).collect(),
                 format: context.cluster().format_info(),
             })

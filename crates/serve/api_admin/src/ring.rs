@@ -166,11 +166,7 @@ fn maintenance_table(reports: &[MaintenanceReport], members: &[MemberInfo]) -> S
         let _ = write!(table, "<tr><td>{signal}<td>{node}{leader}<td>{days}<td>{backlog}</tr>");
     }
     for member in members.iter().filter(|member| !reports.iter().any(|report| report.node == member.name)) {
-        let _ = write!(
-            table,
-            "<tr><td><td>{}<td colspan=2>No answer, or an older release</tr>",
-            escape(&member.name)
-        );
+        let _ = write!(table, "<tr><td><td>{}<td colspan=2>No answer</tr>", escape(&member.name));
     }
     table + "</table>"
 }

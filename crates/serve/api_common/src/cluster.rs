@@ -22,8 +22,7 @@ const FORWARDED: HeaderName = HeaderName::from_static("trefoil-forwarded");
 /// Marks a request that was forwarded to the node that owns the work. The receiver handles it without checking ownership again.
 const FOR_OWNER: HeaderName = HeaderName::from_static("trefoil-for-owner");
 
-/// Path prefix for a request with a label policy that is forwarded to another node. An older node would ignore the policy, so the
-/// prefix makes it reject the path as unknown.
+/// Path prefix with which nodes of 0.3.0 forward a request that has a label policy.
 const POLICY_PATH: &str = "/with-label-policy";
 
 /// Lists the members of the cluster, and forwards requests to them.
@@ -54,15 +53,6 @@ pub trait Cluster: Send + Sync {
     /// Whether this process runs standalone, so that no other node can ever join.
     fn is_alone(&self) -> bool {
         false
-    }
-
-    /// Checks that the cluster's format version allows `format`.
-    ///
-    /// # Errors
-    /// [`base::ErrorKind::Unavailable`], with a message that explains how to raise the version.
-    fn check_format(&self, format: tenant_state::StoredFormat) -> base::Result<()> {
-        let _ = format;
-        Ok(())
     }
 
     /// The format version and the releases of all members; `None` for a process without a storage of its own.
@@ -165,7 +155,7 @@ pub struct MaintenanceReport {
 pub struct ClusterDisks {
     /// Ordered by node.
     pub disks: Vec<DiskReport>,
-    /// Names of the nodes that sent no report, because they are down or run an older release.
+    /// Names of the nodes that sent no report.
     pub unanswered: Vec<String>,
 }
 
@@ -342,10 +332,8 @@ pub fn is_answered_here(cluster: &dyn Cluster, role: Role, work: &str, request: 
 /// Forwards `request` to the member with `role` that owns the key `work`.
 pub async fn ask_owner(cluster: &dyn Cluster, role: Role, work: String, mut request: Request) -> Response {
     request.headers_mut().insert(FOR_OWNER, HeaderValue::from_static("1"));
-    // An owner of an older release may leave the request to another role. The header above prevents a loop.
-    request.headers_mut().remove(FORWARDED);
     keep_client(&mut request);
-    match restore(&mut request, role) {
+    match restore(&mut request) {
         None => cluster.forward_to_owner(role, work, request).await,
         Some(refusal) => refusal,
     }
@@ -375,7 +363,7 @@ async fn forward(
     }
     request.headers_mut().insert(FORWARDED, HeaderValue::from_static("1"));
     keep_client(&mut request);
-    match restore(&mut request, role) {
+    match restore(&mut request) {
         None => cluster.forward(role, request).await,
         Some(refusal) => refusal,
     }
@@ -391,17 +379,9 @@ fn keep_client(request: &mut Request) {
 
 /// Restores the URI and the long query that the client sent, before the request is forwarded. Returns an error response if the request
 /// cannot be forwarded.
-fn restore(request: &mut Request, role: Role) -> Option<Response> {
+fn restore(request: &mut Request) -> Option<Response> {
     if let Some(ReceivedUri(uri)) = request.extensions_mut().remove() {
         *request.uri_mut() = uri;
-    }
-    if role != Role::Distributor && request.headers().contains_key("x-prom-label-policy") {
-        match Uri::try_from(format!("{POLICY_PATH}{}", path_and_query(request))) {
-            Ok(uri) => *request.uri_mut() = uri,
-            Err(error) => {
-                return Some(HttpError::new(StatusCode::URI_TOO_LONG, error.to_string()).into_response());
-            }
-        }
     }
     if let Some(query) = take_long_query(request.headers_mut()) {
         if request.method() != Method::GET {

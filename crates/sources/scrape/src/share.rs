@@ -200,7 +200,7 @@ impl Share {
     /// Sends `message` to the node `name`.
     ///
     /// # Errors
-    /// The node does not answer, for example because it runs an earlier release.
+    /// The node does not answer.
     pub async fn ask<T: DeserializeOwned>(
         &self,
         name: &str,

@@ -34,9 +34,6 @@ struct Status {
     notes: Vec<String>,
     #[serde(default)]
     warnings: Vec<String>,
-    #[serde(default)]
-    offers_alerts: bool,
-    #[serde(default)]
     findings: Vec<Finding>,
     ingesters: Vec<Ingester>,
     format: Option<api::format_version::FormatInfo>,
@@ -44,8 +41,8 @@ struct Status {
 
 #[derive(Deserialize)]
 struct Finding {
-    /// The section of the manual. Servers of earlier releases name none.
-    guide: Option<String>,
+    /// The section of the manual.
+    guide: String,
 }
 
 #[derive(Deserialize)]
@@ -111,15 +108,9 @@ fn print(status: &Status, server_url: &str, allows_warnings: bool) -> Result<()>
     for note in status.notes.iter().filter(|note| !status.warnings.contains(note)) {
         println!("note: {note}");
     }
-    if status.offers_alerts {
-        println!(
-            "note: problems notify nobody; set trefoil.health_alerts to true to get alerts, or to false to hide this note"
-        );
-    }
     status.warnings.iter().for_each(|warning| println!("{}", colors.warning(&format!("warning: {warning}"))));
     status.problems.iter().for_each(|problem| println!("{}", colors.warning(problem)));
-    let guides: BTreeSet<&str> =
-        status.findings.iter().filter_map(|finding| finding.guide.as_deref()).collect();
+    let guides: BTreeSet<&str> = status.findings.iter().map(|finding| finding.guide.as_str()).collect();
     for guide in guides {
         println!("manual: {}", section_url(server_url, guide));
     }

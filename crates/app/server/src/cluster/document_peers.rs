@@ -46,7 +46,7 @@ impl Peers for OtherNodes {
             let request = Request { operation: OPERATION, body: request.clone(), timeout: TIMEOUT };
             async move { self.client.send(&address, request).await }
         }));
-        // Errors are ignored, because earlier releases lack the operation.
+        // A node that fails counts like one that lacks the document.
         Box::pin(async move { answers.await.into_iter().flatten().collect() })
     }
 }

@@ -42,7 +42,7 @@ pub(super) async fn ask_peers(client: &Client, members: &Members) {
 
 async fn ask(client: &Client, address: &str) {
     let request = Request { operation: REPAIR_DOCUMENTS, body: Bytes::new(), timeout: TIMEOUT };
-    // The bucket may be down, and earlier releases lack the operation. Neither must keep the node from starting.
+    // The bucket may be down, which must not keep the node from starting.
     if let Err(error) = client.send(address, request).await {
         tracing::debug!(address, %error, "a ruler has not compared its documents with the bucket");
     }

@@ -1,8 +1,7 @@
 //! Elects the replica of each Prometheus HA pair once for the whole cluster, without using the bucket.
 //!
 //! The three distributors that rank first are the *keepers*. All nodes report to them when an elected replica
-//! has sent samples, and consult them before an election. Nodes of earlier releases reject the operation, and
-//! learn of elections from the bucket.
+//! has sent samples, and consult them before an election.
 
 use super::ClusterNode;
 use base::{Error, Result};

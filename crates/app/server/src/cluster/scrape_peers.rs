@@ -10,7 +10,7 @@ use scrape::{Peers, Scraper, WeakScraper};
 use std::sync::Arc;
 use std::time::Duration;
 
-/// Name of the operation. Nodes of earlier releases reject it, and keep scraping all their targets.
+/// Name of the operation.
 const OPERATION: &str = "scrape-targets";
 
 impl ClusterNode {

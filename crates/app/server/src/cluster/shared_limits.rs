@@ -106,7 +106,7 @@ mod tests {
     use cluster::member::Member;
 
     fn member(name: &str) -> Member {
-        Member { state: State::Active, protocol: 1, ..Member::new(name, "", vec![Role::Distributor]) }
+        Member { state: State::Active, ..Member::new(name, "", vec![Role::Distributor]) }
     }
 
     #[test]

@@ -73,7 +73,7 @@ pub(super) fn describe(groups: &[Group], unknown: &[Arc<str>]) -> (Vec<String>, 
     }
     if !unknown.is_empty() && groups.iter().any(|group| *group.settings != RetentionSettings::default()) {
         notes.push(format!(
-            "retention waits for the settings of {}, which is starting or runs an older release",
+            "retention waits for the settings of {}, which has not stored them yet",
             names_text(unknown)
         ));
     }

@@ -72,7 +72,6 @@ fn write_to(rejects: fn(&Batch) -> bool) -> Result<Vec<(usize, bool)>> {
 #[test]
 fn lines_pass_the_limits_or_the_write_fails() {
     assert_eq!(write_to(|batch| !batch.is_backfill()).unwrap(), [(2, false), (1, false)]);
-    assert_eq!(write_to(|batch| !batch.is_import()).unwrap(), [(2, true), (1, true)]);
     let error = write_to(|_| true).unwrap_err();
     assert!(error.to_string().contains("rejects trefoil/alerts"), "{error}");
 }

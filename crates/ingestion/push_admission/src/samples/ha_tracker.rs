@@ -71,7 +71,7 @@ pub struct Election {
     pub elected_ms: i64,
     /// Time of the replica's last request, in Unix milliseconds.
     pub received_ms: i64,
-    /// Time of the previously elected replica's last request, in Unix milliseconds. Earlier releases do not save this field.
+    /// Time of the previously elected replica's last request, in Unix milliseconds. A stored election may lack it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub predecessor_ms: Option<i64>,
 }

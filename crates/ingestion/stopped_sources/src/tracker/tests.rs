@@ -61,7 +61,7 @@ fn the_source_of_a_dead_node_is_stopped_unless_others_do_its_work() {
 }
 
 #[test]
-fn an_older_release_may_have_taken_over_anything_but_a_role() {
+fn a_node_with_unknown_sources_may_have_taken_over_anything_but_a_role() {
     let old = Peer { has_unknown_sources: true, ..peer("old", Active, &[]) };
     let peers = [peer("a", Down, &[distributor()]), peer("b", Down, &[job("j", &["1"])]), old];
     assert_eq!(step(&mut Tracker::new("own".into()), 5, &peers), "a 5..");

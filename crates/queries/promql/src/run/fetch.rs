@@ -98,7 +98,7 @@ struct ScanPass<'a> {
     scan: &'a SeriesScan,
     shard: SeriesShard,
     /// Whether segments are read. That takes longer, so it begins only when the store has reported downsampled blocks. Blocks
-    /// that are not marked as having segments may still have some, because nodes of earlier releases drop that mark.
+    /// that are not marked as having segments may still have some, because stored catalogues can lack that mark.
     reads_segments: bool,
 }
 

@@ -16,7 +16,7 @@ pub enum Message {
     /// The answer is the receiver's [`Exchange`].
     Exchange(Exchange),
     /// Asks the receiver to scrape a target. The answer says whether it reached the target. If so, the
-    /// receiver also stores that scrape, unless it runs an earlier release.
+    /// receiver also stores that scrape.
     Reach(TargetId),
     /// The answer is a [`NodeList`].
     List,

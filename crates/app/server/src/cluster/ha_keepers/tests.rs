@@ -9,7 +9,7 @@ use parking_lot::Mutex;
 #[derive(Default)]
 struct Nodes {
     states: [Arc<AdmissionState>; 4],
-    /// Nodes that do not answer, like those of an earlier release.
+    /// Nodes that do not answer.
     silent: Mutex<Vec<usize>>,
 }
 
