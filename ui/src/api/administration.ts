@@ -69,8 +69,6 @@ export const setLogLevel = (level: string) => getText('log_level', { log_level: 
 export interface ClusterStatus {
   /** Everything that needs a person. `text` has the nodes, the cause and the fix. */
   findings?: { kind: string; summary: string; text: string; guide: string }[]
-  /** Whether problems raise no alerts, although the operator has not chosen that. */
-  offers_alerts?: boolean
 }
 
 /** Figures of one process over the last day. */

@@ -15,8 +15,6 @@ pub struct ClusterHealth {
     pub has_only_lost_blocks: bool,
     /// Facts that need no action.
     pub notes: Vec<String>,
-    /// Whether to offer the built-in alerts: problems currently raise no alerts, and the operator did not ask for that.
-    pub offers_alerts: bool,
 }
 
 #[derive(Clone, Debug)]

@@ -1,15 +1,15 @@
 //! Restricts a process's access to a bucket that it has never seen, until it has checked which installation the bucket belongs to.
 //!
 //! ```text
-//! searching for another installation ─▶ reading, until the format version and the record are stored ─▶ open
+//! searching for another installation ─▶ reading, until the format version is stored ─▶ open
 //! ```
 //!
 //! The search takes up to half a minute, and a process that started during a bucket outage is already running
 //! by then. Without this gate, it would send alerts for the other installation's rules, declare that
 //! installation's disks lost, and add its own rows and disk.
 //!
-//! Writes stay restricted after the search, because data flushed before the installation's record is stored
-//! would make a new installation look like one from an earlier release.
+//! Writes stay restricted after the search, because only the stored format version keeps out the programs that
+//! cannot read the data.
 
 use crate::Bucket;
 use crate::metrics::Operation;
@@ -19,7 +19,7 @@ use parking_lot::Mutex;
 /// Name prefixes that are accessible during the search. Probes, the store check and the search for another installation need them.
 const SEARCHED_NAMES: &[&str] =
     &["probe", "create-only-", "cluster/id", "cluster/marks", "cluster/move", "cluster/presence"];
-/// Name prefixes that may be written before the installation is recorded, because they do not make it look like an older installation.
+/// Name prefixes that may be written before the format version is stored, because they hold no data of tenants.
 const DESCRIBING_NAMES: &[&str] = &["create-only-", "change-mark", "cluster/"];
 
 /// Holds the admission stage and the configured storage prefix, or `None` once the process is admitted.

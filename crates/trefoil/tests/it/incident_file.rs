@@ -92,7 +92,6 @@ async fn a_file_shows_an_incident_without_its_server() {
         (&clean, ["cart", "web"], "File exists"),
         (&damaged, ["no", "such"], "have no data"),
         (&damaged, ["--dashboard", "none"], "no dashboard has"),
-        (&damaged, ["--dashboard", "none"], "no dashboard has"),
         (&damaged, ["--from", "-3d"], "exceeds the limit"),
     ] {
         let error = String::from_utf8(save(file, &more).output().unwrap().stderr).unwrap();

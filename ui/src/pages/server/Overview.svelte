@@ -36,9 +36,8 @@
     readings: Reading[]
     problems: Finding[]
     disks?: ClusterDisks | undefined
-    offersAlerts: boolean
   }
-  let { readings, problems, disks, offersAlerts }: Props = $props()
+  let { readings, problems, disks }: Props = $props()
 
   const TENANTS_MAX = 20
 
@@ -146,16 +145,6 @@
     <GuideLink section={guide} />
   </div>
 {/each}
-{#if offersAlerts}
-  <div class="callout" data-tone="info">
-    <strong>Get alerts when Trefoil itself has a problem</strong>
-    <p>
-      A missing node, a broken bucket and the other problems on this page notify nobody yet. Set
-      <code>trefoil.health_alerts: true</code> on all nodes to send them to your receivers, or <code>false</code> to hide
-      this offer.
-    </p>
-  </div>
-{/if}
 <h2>Ingestion</h2>
 {#if memberCount > 1}
   <p class="callout">

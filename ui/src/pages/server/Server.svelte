@@ -127,5 +127,5 @@
   {:else if view === 'retention'}<Retention />
   {:else if view === 'limits'}<Limits />
   {:else if view === 'config'}<Configuration />
-  {:else}<Overview {readings} {problems} disks={disks.data} offersAlerts={cluster.data?.offers_alerts ?? false} />{/if}
+  {:else}<Overview {readings} {problems} disks={disks.data} />{/if}
 </div>

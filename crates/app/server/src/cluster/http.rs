@@ -18,7 +18,7 @@ use api::cluster::{
 use api::format_version::{FormatInfo, NodeRelease};
 use api::health::{ClusterHealth, NodeHistory};
 use backup::older_blocks::MissingRows;
-use bucket::{Bucket, StoredFormat};
+use bucket::Bucket;
 use cluster::Members;
 use cluster::expected::ExpectedMembers;
 use cluster::fitness;
@@ -200,10 +200,6 @@ impl Cluster for HttpCluster {
         Box::pin(self.forward_to(self.members.with_role(role), role, request))
     }
 
-    fn check_format(&self, format: StoredFormat) -> base::Result<()> {
-        self.bucket.check_format(format)
-    }
-
     fn format_info(&self) -> Option<FormatInfo> {
         let (status, view) = (self.format.as_ref()?.status(), self.members.view());
         let node = |status: &MemberStatus| NodeRelease {
@@ -326,7 +322,6 @@ impl Cluster for HttpCluster {
             if handoff.copies() <= 1 || self.members.view().ingester_count() <= 1 {
                 notes.push("unflushed data is on the disk of a single ingester".to_owned());
             }
-            notes.extend(self.format.as_ref().and_then(|format| format.status().note));
             notes.extend(self.alerting.note().map(str::to_owned));
             notes.extend(self.retention.notes());
             notes.extend(AccessReport::difference(access));

@@ -30,25 +30,13 @@ pub fn parse_rules(body: &[u8], allows_single: bool) -> Result<Vec<IngestRule>> 
 }
 
 fn parse(body: &[u8]) -> Result<Value> {
-    let text = decode(body)
-        .ok_or_else(|| Error::invalid("the body is neither UTF-8 nor UTF-16; save the file as UTF-8"))?;
-    let text = text.trim_start_matches('\u{feff}');
+    let text = base::text_file::decode(body.to_vec())
+        .map_err(|error| Error::invalid(format!("cannot read the body: {error}")))?;
     // YAML lacks JSON's escapes for surrogate pairs.
-    serde_json::from_str(text).or_else(|_| {
-        yaml::parse(text)
+    serde_json::from_str(&text).or_else(|_| {
+        yaml::parse(&text)
             .map_err(|error| Error::invalid(format!("the body is neither JSON nor YAML: {error}")))
     })
-}
-
-/// Windows PowerShell saves redirected output as UTF-16 with a byte order mark.
-fn decode(body: &[u8]) -> Option<String> {
-    let unit: fn([u8; 2]) -> u16 = match body {
-        [0xff, 0xfe, ..] => u16::from_le_bytes,
-        [0xfe, 0xff, ..] => u16::from_be_bytes,
-        _ => return String::from_utf8(body.to_vec()).ok(),
-    };
-    let (pairs, []) = body.as_chunks::<2>() else { return None };
-    char::decode_utf16(pairs.iter().copied().map(unit)).map(std::result::Result::ok).collect()
 }
 
 /// One rule as YAML.

@@ -126,8 +126,8 @@ impl Catalogue {
             }
             log.mark = mark;
             if is_alone && self.state().sequence != known {
-                // A restore by an older release may have added these blocks. It may also have restored delete requests for
-                // their rows, without announcing them.
+                // A restore may have added these blocks. It may also have restored delete requests for their rows, and
+                // have ended before it announced them.
                 self.bucket.forget_listings();
             }
             Ok(())

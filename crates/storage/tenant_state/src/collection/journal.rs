@@ -9,8 +9,6 @@ const DAMAGED: &str = "a field of the journal is damaged";
 /// The value of the snapshot version field in an entry that is itself a snapshot.
 const NO_VERSION: u64 = 0;
 
-const ORDER_BY_KEY: &str = "key";
-
 /// One version of a collection that is a journal.
 #[derive(Debug, PartialEq, Eq)]
 pub struct JournalEntry {
@@ -33,8 +31,9 @@ impl JournalEntry {
         if version == NO_VERSION {
             let mut text = || take_text(&mut rest).map(Into::into);
             let (open, separator, close, empty) = (text()?, text()?, text()?, text()?);
-            let is_ordered_by_key = take(&mut rest)? == ORDER_BY_KEY;
-            entry.frame = Some(Frame { open, separator, close, empty, is_ordered_by_key });
+            // The next field may name an order of the records, on which no reader relies.
+            take(&mut rest)?;
+            entry.frame = Some(Frame { open, separator, close, empty });
             entry.snapshot_version = None;
         }
         while !rest.is_empty() {
@@ -54,7 +53,7 @@ pub(super) fn encode_snapshot<'a>(frame: &Frame, records: impl Iterator<Item = &
     for text in [&frame.open, &frame.separator, &frame.close, &frame.empty] {
         put(&mut bytes, text.as_bytes());
     }
-    put(&mut bytes, if frame.is_ordered_by_key { ORDER_BY_KEY.as_bytes() } else { b"" });
+    put(&mut bytes, b"");
     records.for_each(|record| put_record(&mut bytes, record));
     bytes
 }

@@ -15,8 +15,6 @@ pub struct Frame {
     pub close: Cow<'static, str>,
     /// The whole content without any record.
     pub empty: Cow<'static, str>,
-    /// Whether the records under a heading are ordered by their keys, and not by the time at which they were added.
-    pub is_ordered_by_key: bool,
 }
 
 impl Frame {
@@ -36,7 +34,6 @@ impl Frame {
             separator: Borrowed(separator),
             close: Borrowed(close),
             empty: Borrowed(empty),
-            is_ordered_by_key: false,
         }
     }
 }
@@ -144,11 +141,7 @@ impl Records {
         }
         let mut content = Vec::with_capacity(self.bytes);
         let mut heading = None;
-        let mut records: Vec<&Record> = self.iter().collect();
-        if frame.is_ordered_by_key {
-            records.sort_unstable_by_key(|record| (&record.heading, &record.key));
-        }
-        for record in records {
+        for record in self.iter() {
             content
                 .extend_from_slice(if heading.is_none() { &frame.open } else { &frame.separator }.as_bytes());
             if heading.replace(&record.heading) != Some(&record.heading) {

@@ -162,21 +162,12 @@ async fn the_stored_form_stays_readable() {
     assert_eq!((document.version, &*document.content), (8, &b"a:\n- name: one\n- name: three\n"[..]));
 }
 
-#[tokio::test]
-async fn records_can_be_ordered_by_key_in_both_forms() {
-    for padding in [String::new(), "x".repeat(JOURNAL_BYTES_MIN)] {
-        let documents = documents();
-        let frame = Frame { is_ordered_by_key: true, ..Frame::JSON_LIST };
-        let mut collection = Collection::new(documents.clone(), NAME, frame);
-        for key in ["b", "c", "a"] {
-            assert!(
-                collection.write(&[record(&format!("{key} {padding}"))], &|| Ok(Vec::new())).await.unwrap()
-            );
-        }
-        let texts: Vec<String> =
-            serde_json::from_slice(&documents.read(NAME).await.unwrap().unwrap().content).unwrap();
-        assert_eq!(texts.iter().map(|text| key_of(text)).collect::<Vec<_>>(), ["a", "b", "c"]);
-    }
+#[test]
+fn a_snapshot_may_name_an_order() {
+    let stored = "1:0\n1:[\n1:,\n1:]\n2:[]\n3:key\n0:\n1:a\n5:\"a 1\"\n";
+    let entry = JournalEntry::decode(stored.into()).unwrap();
+    assert_eq!(entry.frame, Some(Frame::JSON_LIST));
+    assert_eq!(entry.records, [record("a 1")]);
 }
 
 #[tokio::test]
