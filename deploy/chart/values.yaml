@@ -97,7 +97,7 @@ runtimeConfig: {}
 # ConfigMaps of this namespace with rule files, by tenant: {shop: [shop-rules]}. Without `multiTenant` the tenant is `fake`.
 # Changed, new and deleted ones take effect within two minutes.
 rules: {}
-# ConfigMaps of this namespace with Grafana's dashboards as `.json` files, which the UI shows. Alias: `boards`.
+# ConfigMaps of this namespace with Grafana's dashboards as `.json` files, which the UI shows.
 dashboards: []
 # Routes and receivers of alerts, in the form of Alertmanager's configuration. They are kept in a Secret, and changes take effect
 # within two minutes.
@@ -182,8 +182,8 @@ agent:
     namespaces: []
   # Metrics of the nodes under the names of node_exporter. They need `hostAccess`.
   hostMetrics:
-    # Collects these metrics. Default: true. Alias: `machine.enabled`.
-    enabled: null
+    # Collects them.
+    enabled: true
   # CPU, memory, disk and network of containers under the names of cAdvisor.
   containers:
     # Collects them.
@@ -213,8 +213,8 @@ agent:
     # Watches these objects.
     enabled: true
     # Installs the CRDs that the cluster lacks, so that other charts can make such objects. They stay after an uninstall. `auto`:
-    # only if Helm can see that they are missing. Default: `auto`. Alias: `definitions`.
-    crds: null
+    # only if Helm can see that they are missing.
+    crds: auto
     # Labels that monitors must have, as for `kubectl --selector`. Empty: all.
     selector: ""
     # Labels that PrometheusRules must have. Empty: all.
@@ -256,10 +256,10 @@ agent:
     hostPorts: false
   # Disk buffer for data that the server has not accepted yet.
   diskBuffer:
-    # Maximum size on each node, in MiB. Default: 1024. Alias: `outbox.sizeMiB`.
-    sizeMiB: null
-    # Directory on the node, with `hostAccess`; each release has a subdirectory. Default: /var/lib/trefoil-agent. Alias: `outbox.hostPath`.
-    hostPath: null
+    # Maximum size on each node, in MiB.
+    sizeMiB: 1024
+    # Directory on the node, with `hostAccess`; each release has a subdirectory.
+    hostPath: /var/lib/trefoil-agent
   # Keys of the agent's configuration. They win over those that the chart sets; a list replaces the chart's. In all values of the
   # agent, `${NAME}` is a variable of `agent.extraEnv` or `agent.extraEnvFrom`, `$${` is the text `${`, and other dollar signs are text.
   config: {}

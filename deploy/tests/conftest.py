@@ -12,7 +12,6 @@ ALLOWED_SKIPS = {
     "needs a Kubernetes API server in TREFOIL_TEST_KUBECONFIG",
     "needs the manifests in TREFOIL_TEST_KUBE_PROMETHEUS",
     "needs the chart in TREFOIL_TEST_OPERATOR_CRDS",
-    "needs the chart in TREFOIL_PREVIOUS_CHART",
     "needs the files of a release in TREFOIL_PREVIOUS_FILES",
 }
 # The tests of these files share nothing, and mostly wait.

@@ -64,11 +64,22 @@ def values_of_roles() -> list[str]:
     return ["podLabels", "podAnnotations", "updateStrategy", *names.split()]
 
 
-def aliases() -> dict[str, Object]:
-    """Alias and default of each value below `agent` that has two names, from the template that reads them."""
-    template = (CHART / "templates" / "_aliases.tpl").read_text()
-    (table,) = re.findall(r'define "trefoil\.agent\.aliases" -}}\n(.*?){{', template, re.DOTALL)
+def renamed_values() -> dict[str, str]:
+    """The name to use in place of each name that the chart rejects, from the template that rejects them."""
+    template = (CHART / "templates" / "_renamed.tpl").read_text()
+    (table,) = re.findall(r'define "trefoil\.renamedValues" -}}\n(.*?){{', template, re.DOTALL)
     return dict(yaml.safe_load(table))
+
+
+def leave_to_template(values: Object, name: str, new_name: str) -> None:
+    """Lets the value `name` pass the schema `values`, whose error would come before the one that tells `new_name`."""
+    *sections, key = name.split(".")
+    if any(section in FREE for section in sections):
+        return
+    properties = values["properties"]
+    for section in sections:
+        properties = properties[section]["properties"]
+    properties[key] = {"description": f"The chart rejects this name. Use `{new_name}`.", "deprecated": True}
 
 
 def schema(path: str, value: object, described: dict[str, str]) -> Object:
@@ -93,13 +104,9 @@ def text() -> str:
     defaults, described = yaml.safe_load((CHART / "values.yaml").read_text()), descriptions()
     # Its default is null, because Helm warns of a map in place of a text, and of the reverse.
     defaults["bucket"]["copiedFrom"] = ""
-    defaults["boards"], described["boards"] = [], "Alias of `dashboards`."
-    for name, entry in aliases().items():
-        described[f"agent.{entry['alias']}"] = f"Alias of `agent.{name}`."
-        described.setdefault(f"agent.{entry['alias'].split('.')[0]}", f"Alias of `agent.{name.split('.')[0]}`.")
-        for section, key in (name.split("."), entry["alias"].split(".")):
-            defaults["agent"].setdefault(section, {})[key] = entry["default"]
     values = schema("", defaults, described)
+    for name, new_name in renamed_values().items():
+        leave_to_template(values, name, new_name)
     properties = values["properties"]
     for role in properties["roles"]["properties"].values():
         role["properties"] |= {name: properties[name] for name in values_of_roles()}

@@ -1,7 +1,6 @@
 """The agent in the chart: its objects, permissions and configuration, and what a real API server and Helm make of them."""
 
 import os
-import shutil
 import subprocess
 from collections.abc import Iterator
 from pathlib import Path
@@ -157,15 +156,11 @@ def agents(api: ControlPlane, namespace: str) -> Object:
     return api.request("GET", f"/apis/apps/v1/namespaces/{namespace}/daemonsets/trefoil-agent")
 
 
-def test_an_upgrade_adds_no_agent_until_it_is_asked_for(api: ControlPlane, tmp_path: Path) -> None:
-    """The release begins with the values of the first chart."""
-    first = tmp_path / "chart"
-    shutil.copytree(CHART, first)
-    shutil.copy(Path(__file__).parent / "first_release" / "values.yaml", first / "values.yaml")
+def test_an_upgrade_adds_no_agent_until_it_is_asked_for(api: ControlPlane) -> None:
     api.add_namespace("old")
-    api.helm("old", {}, chart=first)
-    with pytest.raises(AssertionError, match="--reset-then-reuse-values"):
-        api.helm("old", {"agent": {"enabled": True}}, "--reuse-values")
+    api.helm("old", {"agent": {"enabled": False}})
+    api.helm("old", {"agent": {"enabled": "auto"}})
+    assert not agents(api, "old")
     for options in (["--reuse-values"], []):
         api.helm("old", {}, *options)
         assert not agents(api, "old")

@@ -284,10 +284,6 @@ def test_buckets() -> None:
     }
 
 
-def test_both_names_of_dashboards() -> None:
-    assert render({"boards": ["shop"]}) == render({"dashboards": ["shop"]}) != render({})
-
-
 def test_volumes() -> None:
     def spec(persistence: Object) -> Object:
         (workload,) = workloads(render({"persistence": persistence}))
@@ -316,7 +312,7 @@ def test_ends_of_pods() -> None:
     values = {"bucket": S3, "terminationGracePeriodSeconds": 60}
     pod = pod_of(values)
     assert pod["terminationGracePeriodSeconds"] == 60
-    assert "--timeout=15s" in pod["containers"][0]["lifecycle"]["preStop"]["exec"]["command"]
+    assert {"--timeout=15s", "--allow-warnings"} <= set(pod["containers"][0]["lifecycle"]["preStop"]["exec"]["command"])
     own = {"preStop": {"sleep": {"seconds": 5}}}
     assert container(values | {"lifecycle": own})["lifecycle"] == own
 
@@ -436,7 +432,7 @@ def test_values_of_roles() -> None:
         ),
         ({"rules": {"shop": ["a"]}, "config": {"ruler_storage": {"local": {"directory": "/other"}}}}, "another folder"),
         ({"rules": {"shop": ["a"]}, "sidecar": {"rules": {"enabled": True}}}, "use one of both"),
-        ({"boards": ["a"], "config": {"trefoil": {"boards_directory": "/other"}}}, "another folder"),
+        ({"dashboards": ["a"], "config": {"trefoil": {"dashboards_directory": "/other"}}}, "another folder"),
     ],
 )
 def test_refusals(values: Object, message: str) -> None:

@@ -64,7 +64,7 @@ def test_series_are_what_the_kernel_says(cgroup: str, tmp_path: Path) -> None:
     settings = {
         "server": {"disable": True},
         "clients": [{"url": server.url}],
-        "outbox": {"directory": str(tmp_path / "outbox")},
+        "disk_buffer": {"directory": str(tmp_path / "outbox")},
         "container_metrics": {"enabled": True, "interval": "1s", "sys_path": str(tmp_path), "cgroup_root": f"/{cgroup}"},
     }
     (tmp_path / "agent.yaml").write_text(yaml.safe_dump(settings))

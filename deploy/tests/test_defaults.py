@@ -100,7 +100,7 @@ def test_objects_name_their_namespace(search: str) -> None:
 
 def test_rendered_crds_are_no_hooks() -> None:
     """Argo CD deletes hooks before each sync."""
-    found = of_kind(with_agent({"agent": {"operator": {"definitions": True}}}), "CustomResourceDefinition")
+    found = of_kind(with_agent({"agent": {"operator": {"crds": True}}}), "CustomResourceDefinition")
     assert len(found) == 6 and "helm.sh/hook" not in str(found)
 
 
@@ -117,3 +117,10 @@ def test_a_name_that_is_too_long_for_pods_is_rejected() -> None:
     render({}, name="a" * 44)
     with pytest.raises(helm.HelmError, match="53 characters and the limit is 52"):
         render({}, name="a" * 45)
+
+
+@pytest.mark.parametrize("value", [[], "", False, 0], ids=repr)
+def test_an_empty_key_of_the_configuration_replaces_that_of_the_chart(value: object) -> None:
+    """Helm merges maps, so only an empty map changes nothing."""
+    agent = {"config": {"prometheus": {"divided_jobs": value}}}
+    assert file({"agent": agent}, "agent.yaml")["prometheus"]["divided_jobs"] == value

@@ -1,7 +1,6 @@
 """The chart's CRDs beside those of the Prometheus operator, with a real API server and Helm.
 
-TREFOIL_TEST_OPERATOR_CRDS names the folder of the chart prometheus-operator-crds, and TREFOIL_PREVIOUS_CHART that of a chart of
-Trefoil which has the CRDs in its manifest.
+TREFOIL_TEST_OPERATOR_CRDS names the folder of the chart prometheus-operator-crds.
 """
 
 import os
@@ -31,11 +30,6 @@ VALUES: Object = {"monitoring": {"rules": True, "podMonitor": True}, "extraObjec
 @pytest.fixture
 def operator() -> str:
     return os.environ.get("TREFOIL_TEST_OPERATOR_CRDS") or pytest.skip("needs the chart in TREFOIL_TEST_OPERATOR_CRDS")
-
-
-@pytest.fixture
-def previous() -> Path:
-    return Path(os.environ.get("TREFOIL_PREVIOUS_CHART") or pytest.skip("needs the chart in TREFOIL_PREVIOUS_CHART"))
 
 
 @pytest.fixture
@@ -74,19 +68,4 @@ def test_the_operators_crds_outlast_the_release(operator: str, api: ControlPlane
     assert has_schema(api) and monitors(api) == {"own", "trefoil", "extra"}
     api.helm(NAMESPACE, VALUES)
     helm(api, "uninstall", "trefoil")
-    assert has_schema(api) and monitors(api) == {"own"}
-
-
-def test_objects_outlast_an_upgrade_from_the_previous_chart(operator: str, previous: Path, api: ControlPlane) -> None:
-    api.helm(NAMESPACE, {}, chart=previous)
-    api.apply(monitor("own"))
-    api.helm(NAMESPACE, {}, "--reuse-values")
-    helm(api, "rollback", "trefoil", "1")
-    assert monitors(api) == {"own"}
-    # This removes the annotation that keeps Helm from deleting the CRDs of the old manifest.
-    helm(api, "install", "crds", operator, "--take-ownership", *OPTIONS)
-    with pytest.raises(AssertionError, match="could delete CRDs") as refusal:
-        api.helm(NAMESPACE, {})
-    api.run(*str(refusal.value).split("first run: ")[1].splitlines()[0].split())
-    api.helm(NAMESPACE, {})
     assert has_schema(api) and monitors(api) == {"own"}

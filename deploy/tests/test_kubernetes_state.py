@@ -147,7 +147,7 @@ def agent_settings(folder: Path, url: str) -> Path:
     settings = {
         "server": {"disable": True},
         "clients": [{"url": url}],
-        "outbox": {"directory": str(folder / "outbox")},
+        "disk_buffer": {"directory": str(folder / "outbox")},
         "kubernetes_group": {"kubeconfig_file": str(folder / "kubeconfig")},
         "prometheus": {"global": {"external_labels": {"cluster": "test"}}},
         "container_metrics": containers | {"kubeconfig_file": str(folder / "kubeconfig")},

@@ -196,7 +196,6 @@ def test_examples_of_the_guide() -> None:
 
 
 def test_warnings() -> None:
-    agent = {"enabled": True, "client": {"headers": {"key": "a$$b"}}, "operator": {"secretNamespaces": ["ALL"]}}
-    text = notes({"agent": agent, "tokens": {"create": True}}, is_upgrade=True)
-    assert "$$ in agent means two dollar signs" in text and "read the administrator's token" in text
+    agent = {"enabled": True, "operator": {"secretNamespaces": ["ALL"]}}
+    assert "read the administrator's token" in notes({"agent": agent, "tokens": {"create": True}})
     assert "Warning" not in notes({"agent": agent})

@@ -249,7 +249,7 @@ def test_agent_scrapes_the_server_and_pushes(release: Release, tmp_path: Path) -
     # Without a cluster, the agent keeps only its client and its job for the servers.
     (job,) = (job for job in config["prometheus"]["scrape_configs"] if job["job_name"] == "trefoil")
     job |= {"kubernetes_sd_configs": [], "relabel_configs": [], "static_configs": [{"targets": [f"127.0.0.1:{release.port}"]}]}
-    config = {key: config[key] for key in ("clients", "outbox")} | {
+    config = {key: config[key] for key in ("clients", "disk_buffer")} | {
         "server": {"disable": True},
         "prometheus": {"global": {"scrape_interval": "1s"}, "scrape_configs": [job]},
     }

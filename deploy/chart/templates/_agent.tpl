@@ -19,6 +19,19 @@ app.kubernetes.io/instance: {{ quote .Release.Name }}
 app.kubernetes.io/component: agent
 {{- end }}
 
+{{- /*
+A value below `agent` as text, or its default if it is null. Expects a list of the root and the path of the value. The defaults
+repeat those of values.yaml, because --reuse-values replaces that file by the release's own, in which these values may be null.
+*/}}
+{{- define "trefoil.agent.value" -}}
+{{- $defaults := dict "diskBuffer.sizeMiB" 1024 "diskBuffer.hostPath" "/var/lib/trefoil-agent" "hostMetrics.enabled" true "operator.crds" "auto" }}
+{{- $keys := splitList "." (last .) }}
+{{- $section := get (first .).Values.agent (first $keys) | default dict }}
+{{- $value := index $section (last $keys) }}
+{{- if kindIs "invalid" $value }}{{ $value = get $defaults (last .) }}{{ end }}
+{{- toJson $value | trimAll "\"" }}
+{{- end }}
+
 {{- define "trefoil.agent.serviceAccount" -}}
 {{- .Values.agent.serviceAccount.name | default (include "trefoil.agent.name" .) }}
 {{- end }}
@@ -75,11 +88,7 @@ reads the states of Helm's records. Where Helm keeps them elsewhere, a release w
 {{- define "trefoil.decideAgent" -}}
 {{- $agent := .Values.agent | default dict }}
 {{- $wish := toString (dig "enabled" false $agent) }}
-{{- if eq $wish "true" }}
-{{- if not $agent.logs }}
-{{- fail "agent: --reuse-values leaves out the defaults of values that the release did not know; use --reset-then-reuse-values, or name your file with --values" }}
-{{- end -}}
-true
+{{- if eq $wish "true" }}true
 {{- else if eq $wish "auto" }}
 {{- if not (include "trefoil.hasServer" .) }}true
 {{- else if and .Release.IsUpgrade (lookup "v1" "ConfigMap" .Release.Namespace (include "trefoil.agent.name" .)) }}true

@@ -3,7 +3,10 @@
 {{- define "trefoil.agent.makeConfig" -}}
 {{- $own := include "trefoil.agent.ownConfig" . | fromYaml }}
 {{- with $own.Error }}{{ fail (printf "agent: the values make no configuration: %s" .) }}{{ end }}
-{{- $config := mustMergeOverwrite $own (include "trefoil.agent.userConfig" . | fromYaml) }}
+{{- $userConfig := deepCopy (.Values.agent.config | default dict) }}
+{{- /* An empty section would remove the chart's directory, and the agent would not find its buffered data. */}}
+{{- if not $userConfig.disk_buffer }}{{ $_ := unset $userConfig "disk_buffer" }}{{ end }}
+{{- $config := mustMergeOverwrite $own $userConfig }}
 {{- $env := append (.Values.agent.extraEnv | default list) (dict "name" "NODE_NAME") }}
 {{- include "trefoil.escapeDollars" (dict "config" $config "env" $env "hasEnvFrom" (not (empty .Values.agent.extraEnvFrom))) }}
 {{- end }}
@@ -15,7 +18,7 @@
 {{- $fromPods := or $agent.fromPods.labels $agent.fromPods.annotations }}
 clients:
   - {{ include "trefoil.agent.client" . | nindent 4 | trim }}
-outbox: {directory: /data, max_size: {{ int (include "trefoil.agent.value" (list . "diskBuffer.sizeMiB")) }}MiB}
+disk_buffer: {directory: /data, max_size: {{ int (include "trefoil.agent.value" (list . "diskBuffer.sizeMiB")) }}MiB}
 kubernetes_group: {enabled: true, name: {{ include "trefoil.agent.name" . }}}
 scrape_configs:
   {{- if $agent.logs.enabled }}

@@ -68,8 +68,8 @@
 {{- if and .Values.alertmanager (ne (include "trefoil.alertmanagerFile" .) $config.alertmanager.fallback_config_file) }}
 {{- fail "alertmanager: config.alertmanager.fallback_config_file names another file; use one of both" }}
 {{- end }}
-{{- if and (or .Values.dashboards .Values.boards) (ne (include "trefoil.dashboardsFolder" .) (or $config.trefoil.dashboards_directory $config.trefoil.boards_directory)) }}
-{{- fail "dashboards: config.trefoil names another folder for dashboards; remove it, or mount the dashboards there with extraVolumes" }}
+{{- if and .Values.dashboards (ne (include "trefoil.dashboardsFolder" .) $config.trefoil.dashboards_directory) }}
+{{- fail "dashboards: config.trefoil.dashboards_directory names another folder; remove it, or mount the dashboards there with extraVolumes" }}
 {{- end }}
 {{- end }}
 
@@ -142,9 +142,6 @@ during `helm install` and `helm upgrade`.
 {{- if not (kindIs "map" .) }}
 {{- $warnings = append $warnings "bucket.copiedFrom is a text, so the pods copy nothing. To move the data, set it to the previous values of `bucket`." }}
 {{- end }}
-{{- end }}
-{{- with and .Release.IsUpgrade (include "trefoil.doubledDollars" .) }}
-{{- $warnings = append $warnings (printf "$$ in %s means two dollar signs. If you wrote it for an earlier chart, which made one of it, write one." .) }}
 {{- end }}
 {{- toYaml $warnings }}
 {{- end }}

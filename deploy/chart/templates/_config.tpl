@@ -133,7 +133,7 @@ external_labels: {{ mustMergeOverwrite $labels (dig "global" "external_labels" d
 {{- if .Values.alertmanager }}
 {{- $_ := set $own "alertmanager" (dict "fallback_config_file" (include "trefoil.alertmanagerFile" .)) }}
 {{- end }}
-{{- if or .Values.dashboards .Values.boards }}{{ $_ := set $trefoil "boards_directory" (include "trefoil.dashboardsFolder" .) }}{{ end }}
+{{- if .Values.dashboards }}{{ $_ := set $trefoil "dashboards_directory" (include "trefoil.dashboardsFolder" .) }}{{ end }}
 {{- with include "trefoil.followed" . | fromYaml }}{{ $_ := set $trefoil "kubernetes" . }}{{ end }}
 {{- with include "trefoil.headMemory" . }}{{ $_ := set $trefoil "head_memory" . }}{{ end }}
 {{- $limits := ternary dict (include "trefoil.limits" . | fromYaml) (not (empty .Values.multiTenant)) }}

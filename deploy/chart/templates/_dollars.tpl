@@ -37,12 +37,3 @@ cannot see. Returns YAML.
 {{- if include "trefoil.isCluster" (first .) }}{{ $env = concat $env (include "trefoil.clusterEnv" (first .) | fromYamlArray) }}{{ end }}
 {{- include "trefoil.escapeDollars" (dict "config" (last .) "env" $env "hasEnvFrom" $hasEnvFrom) }}
 {{- end }}
-
-{{- /* Names of the values that have `$$`, which earlier charts read as one dollar sign. */}}
-{{- define "trefoil.doubledDollars" -}}
-{{- $names := list }}
-{{- range list "config" "signIn" "agent" }}
-{{- if regexMatch `\$\$[^{]` (get $.Values . | toJson) }}{{ $names = append $names . }}{{ end }}
-{{- end }}
-{{- join ", " $names }}
-{{- end }}

@@ -42,15 +42,14 @@ Probe of the path `path`, with the fields in `fields` and then those of the user
 
 {{- /*
 Hooks of a pod, with those of the user. Deleting a pod bypasses the PodDisruptionBudget. So a pod with data stays until the
-others can do without it, for two minutes at most: then it ends in order all the same. A warning fails the hook after ten
-seconds, which only adds an event. Images of earlier releases lack --allow-warnings, and would not wait at all with it. Expects
-own, isNeeded, isTls, prefix and graceSeconds.
+others can do without it, for two minutes at most: then it ends in order all the same. Expects own, isNeeded, isTls, prefix and
+graceSeconds.
 */}}
 {{- define "trefoil.lifecycle" -}}
 {{- $hooks := deepCopy (.own | default dict) }}
 {{- if and .isNeeded (not $hooks.preStop) }}
 {{- $timeout := printf "--timeout=%ds" (min 120 (div .graceSeconds 4)) }}
-{{- $command := list "/usr/bin/trefoil" "cluster" "status" "--wait" $timeout }}
+{{- $command := list "/usr/bin/trefoil" "cluster" "status" "--wait" "--allow-warnings" $timeout }}
 {{- if .isTls }}
 {{- /* The pod asks itself, and its certificate has the name of the service. */}}
 {{- $command = concat $command (list (print "--addr=https://127.0.0.1:3100" .prefix) "--tls-skip-verify") }}
@@ -150,7 +149,7 @@ Pod of one role. Expects a dictionary: root, role, targets, resources, isStored 
 {{- $rules := include "trefoil.rulesByTenant" $root | fromYaml }}
 {{- $clusterRules := include "trefoil.clusterRulesFolder" $root }}
 {{- $follows := include "trefoil.followed" $root }}
-{{- $dashboards := concat ($values.dashboards | default list) ($values.boards | default list) | uniq }}
+{{- $dashboards := $values.dashboards | default list | uniq }}
 {{- $passwords := include "trefoil.passwordEnv" $root | trim }}
 {{- $signInSources := include "trefoil.signInSources" $root | trim }}
 metadata:

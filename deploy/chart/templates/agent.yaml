@@ -25,7 +25,6 @@ metadata:
   name: {{ $name }}
   namespace: {{ quote $.Release.Namespace }}
   labels: {{ include "trefoil.agent.labels" . | nindent 4 }}
-  annotations: {trefoil.io/crds: separate}
 data:
   agent.yaml: | {{ $config | nindent 4 }}
 ---

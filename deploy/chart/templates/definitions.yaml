@@ -5,7 +5,6 @@ For Helm they are hooks, which belong to no revision, so no upgrade, rollback or
 tools that only render the chart they are plain objects, because Argo CD deletes a hook before each sync, and with a CRD go all its
 objects. The folder `crds` is no alternative: it has no conditions, so such tools would overwrite the operator's own CRDs.
 */}}
-{{- include "trefoil.checkDefinitions" . }}
 {{- range $kind, $version := include "trefoil.missingKinds" . | fromYaml }}
 {{- $schema := dict "openAPIV3Schema" (dict "type" "object" "x-kubernetes-preserve-unknown-fields" true) }}
 {{- $spec := dict "group" "monitoring.coreos.com" "scope" "Namespaced" "names" (dict "kind" $kind "plural" (print (lower $kind) "s")) }}

@@ -1,3 +1,4 @@
+{{- include "trefoil.checkRenamed" . }}
 {{- if include "trefoil.hasServer" . }}
 {{- include "trefoil.check" . }}
 {{- if eq .Values.mode "single" }}

@@ -258,6 +258,7 @@ spec:
               - cluster
               - status
               - --wait
+              - --allow-warnings
               - --timeout=120s
               - --addr=http://127.0.0.1:3100
         securityContext:

@@ -16,10 +16,10 @@ Object = dict[str, Any]
 
 
 @functools.cache
-def render_files(values_json: str, name: str, namespace: str, chart: Path, is_upgrade: bool = False) -> dict[str, str]:
+def render_files(values_json: str, name: str, namespace: str, chart: Path) -> dict[str, str]:
     """Text of each template. Many tests render the same values."""
     with helm.Chart.load(str(chart)) as loaded:
-        return loaded.render(json.loads(values_json), name=name, namespace=namespace, is_upgrade=is_upgrade)
+        return loaded.render(json.loads(values_json), name=name, namespace=namespace)
 
 
 def render(values: Object, name: str = "trefoil", namespace: str = "observability", chart: Path = CHART) -> list[Object]:
@@ -31,9 +31,9 @@ def render(values: Object, name: str = "trefoil", namespace: str = "observabilit
     return objects
 
 
-def notes(values: Object, is_upgrade: bool = False) -> str:
+def notes(values: Object) -> str:
     """The text that Helm prints at the end."""
-    return render_files(json.dumps(values), "trefoil", "observability", CHART, is_upgrade)["trefoil/templates/NOTES.txt"]
+    return render_files(json.dumps(values), "trefoil", "observability", CHART)["trefoil/templates/NOTES.txt"]
 
 
 def of_kind(objects: list[Object], *kinds: str) -> list[Object]:

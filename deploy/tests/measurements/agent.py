@@ -25,7 +25,7 @@ from harness import free_port
 
 CONFIG = """
 server: {disable: true}
-outbox: {directory: "{data}"}
+disk_buffer: {directory: "{data}"}
 clients: [{url: "{url}/loki/api/v1/push", report_interval: 0s}]
 scrape_configs:
   - job_name: load

@@ -96,7 +96,7 @@ def collect(plane: ControlPlane, server: Server, exporter: str) -> tuple[set[str
     settings = {
         "server": {"disable": True},
         "clients": [{"url": server.url}],
-        "outbox": {"directory": str(plane.folder / "outbox")},
+        "disk_buffer": {"directory": str(plane.folder / "outbox")},
         "kubernetes_group": {"kubeconfig_file": str(plane.kubeconfig)},
         "kubernetes_state": {"enabled": True, "source": "api", "interval": "5s", "resources": resources, **lists},
     }

@@ -98,7 +98,7 @@ def start_agent(plane: ControlPlane, server: Server) -> subprocess.Popen[bytes]:
     settings = {
         "server": {"disable": True},
         "clients": [{"url": server.url}],
-        "outbox": {"directory": str(plane.folder / "outbox")},
+        "disk_buffer": {"directory": str(plane.folder / "outbox")},
         "scrape_configs": [{"job_name": "pods", "kubernetes_logs": logs, "pipeline_stages": stages}],
     }
     (plane.folder / "agent.yaml").write_text(json.dumps(settings))

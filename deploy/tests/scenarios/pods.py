@@ -74,7 +74,7 @@ def check_files(folder: Path, program: Path) -> None:
         ("Secret", "tls"): {"tls.crt": certificate.read_text(), "tls.key": key.read_text()},
         ("Secret", "tokens"): {"tokens.json": (folder / "tokens.json").read_text()},
         ("ConfigMap", "shop-rules"): {"orders.yaml": RULES},
-        ("ConfigMap", "shop-boards"): {"orders.json": '{"title": "Orders", "panels": []}'},
+        ("ConfigMap", "shop-dashboards"): {"orders.json": '{"title": "Orders", "panels": []}'},
     }
     objects = [
         {"kind": kind, "metadata": {"name": name}, "stringData" if kind == "Secret" else "data": data}
@@ -91,7 +91,7 @@ def check_files(folder: Path, program: Path) -> None:
         assert pod.get("/loki/api/v1/labels", token)[0] == 200
         for path, expected in (
             ("/prometheus/api/v1/rules", "NoOrders"),
-            ("/trefoil/api/v1/documents/board", "Orders"),
+            ("/trefoil/api/v1/documents/dashboard", "Orders"),
             ("/alertmanager/api/v2/receivers", "team"),
         ):
             status, text = pod.get(path, token)
@@ -118,7 +118,7 @@ SECURED: Object = {
         "trefoil": {"require_token": True, "token_file": "/etc/trefoil-tokens/tokens.json"},
     },
     "rules": {"shop": ["shop-rules", "of-another-team"]},
-    "boards": ["shop-boards"],
+    "dashboards": ["shop-dashboards"],
     "alertmanager": {"route": {"receiver": "team"}, "receivers": [{"name": "team"}]},
     "extraVolumes": [
         {"name": "tls", "secret": {"secretName": "tls"}},
