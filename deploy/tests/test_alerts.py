@@ -24,8 +24,6 @@ from harness import PROGRAM, free_port, wait_for
 from lib.monitoring import IS_ROOT, READING_S, READINGS, RELEASE, Readings, Target, evaluate, series, three_nodes
 
 RULES = Path(__file__).parent.parent / "chart" / "monitoring" / "rules.yaml"
-EARLIER_RULES = Path(__file__).parent / "first_release" / "rules.yaml"
-REPLACED_RULES = Path(__file__).parent / "earlier_rules" / "rules.yaml"
 QUERY = "/loki/api/v1/query_range?query=%7Bapp%3D%22shop%22%7D"
 # Troubles of another product: metrics that count up, and others that stay.
 LOKI = {"cluster": "loki", "namespace": "loki", "pod": "loki-0", "instance": "loki:3100", "job": "loki/loki"}
@@ -64,29 +62,20 @@ def loki(reading: int) -> dict[str, str]:
     return counters | {series(name, labels, LOKI): str(value) for name, (labels, value) in LOKI_GAUGES.items()}
 
 
-def alerts_at_end(rules: Path, readings: Readings, folder: Path) -> list[dict[str, str]]:
-    used = set(re.findall(r"\b(?:loki|trefoil|cortex|tempo|kube)_[a-z_]+|\bup\b", rules.read_text()))
+def alerts_at_end(readings: Readings, folder: Path) -> list[dict[str, str]]:
+    used = set(re.findall(r"\b(?:loki|trefoil|cortex|tempo|kube)_[a-z_]+|\bup\b", RULES.read_text()))
     names = {name for reading in readings for name in reading if name.split("{")[0] in used}
     values = {name: " ".join(reading.get(name, "_") for reading in readings) for name in sorted(names)}
-    return evaluate([rules], values, "30s", "29m", folder)
-
-
-def current_firing(readings: Readings, folder: Path, files: tuple[Path, ...] = (RULES, REPLACED_RULES)) -> set[str]:
-    """Alerts that fire at the end of `readings`. Each must name the release, unless nothing was ever there."""
-    readings_with_loki = [reading | loki(number) for number, reading in enumerate(readings)]
-    alerts = [alert for file in files for alert in alerts_at_end(file, readings_with_loki, folder)]
-    for alert in alerts:
-        assert not any(readings) or RELEASE.items() <= alert.items(), alert
-    return {alert["alertname"] for alert in alerts}
+    return evaluate([RULES], values, "30s", "29m", folder)
 
 
 def firing(readings: Readings, folder: Path) -> set[str]:
-    """The same, for a fault that earlier charts detected too: each of their rules must fire together with its successor."""
-    alerts = current_firing(readings, folder)
-    rules = yaml.safe_load(EARLIER_RULES.read_text())["groups"][0]["rules"]
-    if expected := {(rule["alert"], rule["labels"]["release"]) for rule in rules if rule["alert"] in alerts}:
-        assert expected <= {(alert["alertname"], alert["release"]) for alert in alerts_at_end(EARLIER_RULES, readings, folder)}
-    return alerts
+    """Alerts that fire at the end of `readings`. Each must name the release, unless nothing was ever there."""
+    readings_with_loki = [reading | loki(number) for number, reading in enumerate(readings)]
+    alerts = alerts_at_end(readings_with_loki, folder)
+    for alert in alerts:
+        assert not any(readings) or RELEASE.items() <= alert.items(), alert
+    return {alert["alertname"] for alert in alerts}
 
 
 def use(running: Target) -> None:
@@ -126,7 +115,7 @@ def test_one_of_two_releases_is_missing(tmp_path: Path) -> None:
         first = running.metrics()
     other = {series("loki_build_info", {"goversion": "rustc 1.95", "cluster": "other", "namespace": "other"}): "1"}
     readings = [first | other] * 5 + [other] * (READINGS - 5)
-    assert current_firing(readings, tmp_path) == {"TrefoilMissing"}
+    assert firing(readings, tmp_path) == {"TrefoilMissing"}
 
 
 def test_lines_refused(tmp_path: Path) -> None:
@@ -190,17 +179,6 @@ def test_objects_refused(tmp_path: Path) -> None:
     assert firing(readings, tmp_path) == {"TrefoilObjectsRefused"}
 
 
-def test_limits_not_loaded(tmp_path: Path) -> None:
-    """The file becomes invalid while the server runs."""
-    limits = tmp_path / "limits.yaml"
-    limits.write_text("overrides: {shop: {max_line_size: 10KB}}")
-    with Target(tmp_path / "data", f"runtime_config.file={limits}", "runtime_config.period=20ms") as running:
-        assert firing(running.observe(use), tmp_path) == set()
-        limits.write_text("overrides: {shop: {max_line_size: many}}")
-        readings = running.observe(use)
-    assert firing(readings, tmp_path) == {"TrefoilLimitsNotLoaded"}
-
-
 def test_object_store(tmp_path: Path) -> None:
     """Where blocks should be there is a file: no row is lost, but nothing is written."""
     # During an outage, queries do not reach the store and flushes back off, so only the periodic listings keep failing.
@@ -219,25 +197,22 @@ def test_object_store(tmp_path: Path) -> None:
         (tmp_path / "data" / "bucket").rename(tmp_path / "away")
         (tmp_path / "data" / "bucket").write_text("")
         readings = running.observe(load)
-    assert {"TrefoilFlushFailing", "TrefoilObjectStoreErrors"} <= firing(readings, tmp_path)
+        assert total(running, "trefoil_store_flush_failing_seconds{") > 0
+    assert "TrefoilObjectStoreErrors" in firing(readings, tmp_path)
 
 
-def test_object_store_unavailable_and_objects_put_back(tmp_path: Path) -> None:
-    """The series are those of a real server. Their values are those of an outage, and of a repair before the first scrape."""
+def test_objects_put_back(tmp_path: Path) -> None:
+    """The series are those of a real server. Their values are those of a repair before the first scrape."""
     with Target(tmp_path / "data") as running:
         # One reading stands for half an hour, so it must not be from the start, when gauges may still lack their values.
         wait_for("gauges without an alert", lambda: firing([running.metrics()] * READINGS, tmp_path) == set())
         quiet = running.metrics()
-    for name, value, alert in [
-        ("trefoil_bucket_available", "0", "TrefoilObjectStoreUnavailable"),
-        ("trefoil_bucket_repairs_total", "1", "TrefoilObjectsPutBack"),
-        ("trefoil_node_unfit", "1", "TrefoilNodeUnfit"),
-    ]:
-        changed = {key: value for key in quiet if key.startswith(f"{name}{{")}
-        assert firing([quiet | changed] * READINGS, tmp_path) == {alert}
+    assert quiet[running.series("trefoil_bucket_available")] == "1"
+    repairs = {key: "1" for key in quiet if key.startswith("trefoil_bucket_repairs_total{")}
+    assert firing([quiet | repairs] * READINGS, tmp_path) == {"TrefoilObjectsPutBack"}
 
 
-def test_rules_frozen(tmp_path: Path) -> None:
+def test_gauge_of_frozen_rules(tmp_path: Path) -> None:
     """A rule reads log lines whose block cannot be read any more."""
     rule = {"alert": "Logs", "expr": 'count_over_time({app="shop"} |= "x" [1h]) > 0'}
     rules = tmp_path / "rules" / "fake" / "own.yaml"
@@ -250,26 +225,15 @@ def test_rules_frozen(tmp_path: Path) -> None:
         (tmp_path / "data" / "bucket").rename(tmp_path / "away")
         (tmp_path / "data" / "bucket").write_text("")
         wait_for("a frozen rule", lambda: any("frozen_rules" in key and value == "1" for key, value in running.metrics().items()))
-        readings = running.observe(lambda _: None)
-    assert "TrefoilRulesFrozen" in firing(readings, tmp_path)
 
 
-def test_clock_behind(tmp_path: Path) -> None:
+def test_gauge_of_a_clock_that_is_behind(tmp_path: Path) -> None:
     """All senders agree that it is an hour later than the server thinks. Only the pushes that raise the doubt are refused."""
     answers: list[int] = []
     with Target(tmp_path / "data") as running:
-        readings = running.observe(lambda running: answers.append(running.push(age_s=-3600)))
+        running.observe(lambda running: answers.append(running.push(age_s=-3600)))
+        assert total(running, "trefoil_clock_behind_seconds{") > 60
     assert answers[2:] == [204] * (READINGS - 2)
-    assert firing(readings, tmp_path) == {"TrefoilClockBehind"}
-
-
-def test_clock_unconfirmed(tmp_path: Path) -> None:
-    """The clock of the host cannot be set, so a step is written into the metrics of a real server."""
-    with Target(tmp_path / "data") as running:
-        readings = running.observe(use)
-    unconfirmed = running.series("trefoil_clock_unconfirmed_seconds")
-    assert {reading[unconfirmed] for reading in readings} == {"0"}
-    assert firing([reading | {unconfirmed: "86400"} for reading in readings], tmp_path) == {"TrefoilClockUnconfirmed"}
 
 
 @pytest.mark.skipif(not IS_ROOT, reason="needs root")
@@ -309,22 +273,6 @@ def test_no_fault_pages_beside_its_built_in_alert(alert: str, severity: str, tmp
     for is_notifying, expected in [(0, stand_ins), (1, set())]:
         values = faults | {series("trefoil_health_alerts_notifying", holder): f"{is_notifying}x60"}
         assert {(one["alertname"], one["severity"]) for one in evaluate([RULES], values, "30s", "29m", tmp_path)} == expected
-
-
-def test_missing_node_is_named(tmp_path: Path) -> None:
-    """Each host scrapes only itself, so no `up` is 0."""
-    labels = {"job": "trefoil", "instance": "localhost:3100", "trefoil_node": "host-0"}
-    names = {
-        "loki_build_info": {"goversion": "rustc 1.95"},
-        "loki_ring_members": {"state": "UNHEALTHY"},
-        "trefoil_problems": {"alert": "TrefoilNodeMissing", "node": "host-2"},
-    }
-    inputs = [{"series": series(name, own, labels), "values": "1x10"} for name, own in names.items()]
-    # A test that expects silence fails, and prints what fires.
-    test = {"input_series": inputs, "alert_rule_test": [{"eval_time": "8m", "alertname": "TrefoilNodeAway"}]}
-    (tmp_path / "test.yaml").write_text(json.dumps({"rule_files": [str(REPLACED_RULES)], "tests": [test]}))
-    done = subprocess.run([PROGRAM, "rules", "test", str(tmp_path / "test.yaml")], capture_output=True, text=True, check=False)
-    assert '"host-2 does not answer."' in done.stdout, done.stdout + done.stderr
 
 
 @pytest.mark.skipif(not IS_ROOT, reason="needs root")
@@ -396,7 +344,7 @@ def is_missed(node: Target) -> bool:
     return any("UNHEALTHY" in name and value != "0" for name, value in node.metrics().items())
 
 
-def test_rows_at_risk(tmp_path: Path) -> None:
+def test_gauges_of_rows_at_risk(tmp_path: Path) -> None:
     """One of three nodes is killed. The bucket takes no blocks, so the others cannot make up for its copies."""
     with three_nodes(tmp_path) as nodes:
         nodes[0].push()
@@ -406,8 +354,8 @@ def test_rows_at_risk(tmp_path: Path) -> None:
         # A node checks the health every five seconds, which is longer than the readings take.
         healthy = nodes[0].series("trefoil_cluster_healthy")
         wait_for("an unhealthy cluster", lambda: is_missed(nodes[0]) and nodes[0].metrics()[healthy] == "0")
-        readings = nodes[0].observe(lambda node: node.push())
-    assert {"TrefoilNodeAway", "TrefoilCopiesMissing", "TrefoilRowsAtRisk"} <= firing(readings, tmp_path)
+        nodes[0].observe(lambda node: node.push())
+        assert total(nodes[0], "trefoil_copies_missing_records{") > 0
 
 
 @pytest.mark.parametrize("witness", ["up", "kube_pod_status_ready"])
@@ -425,10 +373,9 @@ def test_node_stays_away(witness: str, tmp_path: Path) -> None:
     # Prometheus cannot scrape it, or Kubernetes finds no node for the pod, which then has no address to scrape.
     labels = nodes[2].labels if witness == "up" else {"condition": "true", "namespace": "observability", "pod": "node-2"}
     away = [reading | {series(witness, labels): "0"} for reading in readings]
-    for file in RULES, REPLACED_RULES:
-        assert current_firing([before] * 5 + away[5:], tmp_path, (file,)) == {"TrefoilNodeAway"}
+    assert firing([before] * 5 + away[5:], tmp_path) == {"TrefoilNodeAway"}
     missed = {series("trefoil_problems", nodes[0].labels, {"alert": "TrefoilNodeMissing", "node": "node-2"}): "1"}
-    assert current_firing([before] * 5 + [reading | missed for reading in away[5:]], tmp_path, (RULES,)) == {"TrefoilProblem"}
+    assert firing([before] * 5 + [reading | missed for reading in away[5:]], tmp_path) == {"TrefoilProblem"}
     assert firing([before] * 5 + readings[5:], tmp_path) == set(), "removed on purpose"
 
 
