@@ -81,10 +81,8 @@ impl Rules<'_> {
     /// Most rules also require that the effect is blamed on a node which the cause's symptom passes through
     /// (`passes`).
     fn explains(&mut self, cause: &Symptom, is_load: bool, effect: &Symptom) -> bool {
-        let (a, b) = (&cause.episode.steps, &effect.episode.steps);
-        let shared =
-            (a.end + self.slack).min(b.end).saturating_sub(a.start.saturating_sub(self.slack).max(b.start));
-        if 2 * shared <= b.len() || effect.cause == WHOLE || cause.is_old && !effect.is_old {
+        if !self.lies_mostly_within(effect, cause) || effect.cause == WHOLE || cause.is_old && !effect.is_old
+        {
             return false;
         }
         let is_absence = matches!(effect.kind, Kind::Silence | Kind::TrafficDrop | Kind::MissingOperation);
@@ -112,7 +110,7 @@ impl Rules<'_> {
             return cause.kind == Kind::Unreachable
                 && cause.is_harmful
                 && matches!(effect.kind, Kind::Errors | Kind::Latency | Kind::Network)
-                && a.start.abs_diff(b.start) <= self.slack
+                && cause.episode.steps.start.abs_diff(effect.episode.steps.start) <= self.slack
                 && self.system.calls(effect.cause, cause.cause);
         }
         if cause.is_wrong_answer() && effect.kind == Kind::MissingOperation && effect.cause == cause.node {
@@ -149,6 +147,15 @@ impl Rules<'_> {
             Kind::QueueLag => false,
             _ => self.disturbs_caller(cause, effect),
         }
+    }
+
+    /// Whether over half of the steps of `effect` are in the episode of `cause`, widened by the slack.
+    fn lies_mostly_within(&self, effect: &Symptom, cause: &Symptom) -> bool {
+        let cause_steps = &cause.episode.steps;
+        let effect_steps = &effect.episode.steps;
+        let shared_start = cause_steps.start.saturating_sub(self.slack).max(effect_steps.start);
+        let shared_end = (cause_steps.end + self.slack).min(effect_steps.end);
+        2 * shared_end.saturating_sub(shared_start) > effect_steps.len()
     }
 
     /// Whether requests are missing downstream because a proxy fails them itself. An upstream that receives no requests at all may be down

@@ -98,7 +98,8 @@ impl LineSender {
             let is_remembered = entry.time_ns >= next_ns && seen.len() < REMEMBERED_LINES_MAX;
             if is_remembered || !seen.is_empty() {
                 let key = (entry.time_ns, xxh3_64_with_seed(&push.entries[start..], seed));
-                if if is_remembered { !seen.insert(key) } else { seen.contains(&key) } {
+                let is_duplicate = if is_remembered { !seen.insert(key) } else { seen.contains(&key) };
+                if is_duplicate {
                     push.entries.truncate(start);
                     duplicates += 1;
                     return Ok(());
@@ -107,11 +108,7 @@ impl LineSender {
             push.rows += 1;
             if push.message.len() + push.entries.len() >= push_bytes { push.send(output) } else { Ok(()) }
         })?;
-        seen.retain(|(time_ns, _)| *time_ns >= next_ns);
-        if seen.is_empty() {
-            // The cost of each `retain` grows with the capacity of the set, not with its length.
-            seen.shrink_to(1024);
-        }
+        forget_before(seen, next_ns);
         let mut totals = output.progress().totals.lock();
         totals.duplicate_rows += duplicates;
         totals.deleted_rows += deleted;
@@ -125,6 +122,15 @@ impl LineSender {
     /// Sends the buffered lines.
     pub fn push(&mut self, output: &mut Output) -> Result<()> {
         self.push.send(output)
+    }
+}
+
+/// Forgets the lines before `next_ns`, which no later chunk can repeat.
+fn forget_before(seen: &mut foldhash::HashSet<(i64, u64)>, next_ns: i64) {
+    seen.retain(|(time_ns, _)| *time_ns >= next_ns);
+    if seen.is_empty() {
+        // The cost of each `retain` grows with the capacity of the set, not with its length.
+        seen.shrink_to(1024);
     }
 }
 

@@ -70,7 +70,8 @@ async fn remove_old_states(destination: &Destination, keep: Keep) -> Result<Prun
 
 /// Returns the states that `keep` does not cover, oldest first.
 async fn old_states(destination: &Destination, keep: Keep) -> Result<Vec<StateId>> {
-    let (mut ids, Keep::States(count) | Keep::Complete(count)) = (destination.ids().await?, keep);
+    let mut ids = destination.ids().await?;
+    let (Keep::States(count) | Keep::Complete(count)) = keep;
     let mut kept = 0;
     while kept < count.get()
         && let Some(id) = ids.pop()

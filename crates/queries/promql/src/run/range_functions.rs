@@ -100,12 +100,8 @@ impl Evaluator<'_> {
             let floats = vector.float_windows(&samples);
             let is_done = floats.is_some_and(|windows| {
                 self.count_samples(|counts| {
-                    range_function.put_floats(
-                        windows,
-                        &samples,
-                        |window| counts.add_floats(window),
-                        &mut points,
-                    )
+                    let count = |window| counts.add_floats(window);
+                    range_function.put_floats(windows, &samples, count, &mut points)
                 })
             });
             if !is_done {

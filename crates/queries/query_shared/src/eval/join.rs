@@ -353,11 +353,10 @@ fn within_span<'a, V>(points: &'a [(u32, V)], other: &[(u32, V)]) -> &'a [(u32, 
 
 /// Steps at which both series have a value, with both values.
 fn common_steps<'a, V>(a: &'a [(u32, V)], b: &'a [(u32, V)]) -> impl Iterator<Item = (u32, &'a V, &'a V)> {
-    let (a, b) = (within_span(a, b), within_span(b, a));
-    let mut b = b.iter().peekable();
-    a.iter().filter_map(move |(step, value)| {
-        while b.next_if(|other| other.0 < *step).is_some() {}
-        b.peek().filter(|other| other.0 == *step).map(|other| (*step, value, &other.1))
+    let mut others = within_span(b, a).iter().peekable();
+    within_span(a, b).iter().filter_map(move |(step, value)| {
+        while others.next_if(|other| other.0 < *step).is_some() {}
+        others.peek().filter(|other| other.0 == *step).map(|other| (*step, value, &other.1))
     })
 }
 

@@ -26,15 +26,11 @@ pub async fn preview(State(context): State<Context>, request: Parts, body: Bytes
     context.quotas().check_count(tenant, quota::ObjectKind::IngestRule, rules.len())?;
     let signal =
         rules.first().ok_or_else(|| HttpError::bad_request("there is no rule to preview"))?.parse_signal()?;
-    let end_ns = params::time(&request.params, "end", request.now_ns)?;
-    let start_ns = params::time(&request.params, "start", end_ns.saturating_sub(DAY_NS))?;
-    if start_ns >= end_ns {
-        return Err(HttpError::bad_request("start must be before end"));
-    }
+    let requested = requested_range(&request)?;
     let mut groups =
         context.services().rules.as_ref().map(|rules| rules.ruler.groups(tenant)).unwrap_or_default();
     groups.retain(|group| may_see_group(group, tenants));
-    let range = limits::clamp_range(TimeRange::new(start_ns, end_ns), &limits, request.now_ns)?;
+    let range = limits::clamp_range(requested, &limits, request.now_ns)?;
     let lookback = limits.max_query_lookback;
     // A restricted reader may not list the rules, so the preview must not show their effects.
     let (mut active_rules, mut has_newer_rule) = (Vec::new(), false);
@@ -72,7 +68,7 @@ pub async fn preview(State(context): State<Context>, request: Parts, body: Bytes
     };
     let mut report = preview.run().await?;
     report.warnings.extend(reads.err().map(|error| format!("The recorded reads were not checked: {error}")));
-    if range.start_ns > start_ns {
+    if range.start_ns > requested.start_ns {
         report.warnings.push(format!("Data older than max_query_lookback ({lookback}) was not read."));
     }
     if has_newer_rule {
@@ -85,4 +81,14 @@ pub async fn preview(State(context): State<Context>, request: Parts, body: Bytes
     }
     report.warnings.extend(request.missing.tell());
     json_of(&report)
+}
+
+/// The range from `start` to `end`, by default the last day.
+fn requested_range(request: &QueryRequest) -> HttpResult<TimeRange> {
+    let end_ns = params::time(&request.params, "end", request.now_ns)?;
+    let start_ns = params::time(&request.params, "start", end_ns.saturating_sub(DAY_NS))?;
+    if start_ns >= end_ns {
+        return Err(HttpError::bad_request("start must be before end"));
+    }
+    Ok(TimeRange::new(start_ns, end_ns))
 }

@@ -336,6 +336,20 @@ impl FileFollower {
         })
     }
 
+    /// Whether the new `file`, of which `text` has been read, can be followed as text.
+    fn begins_as_text(&self, file: &OpenFile, text: &[u8]) -> io::Result<bool> {
+        let start = &text[..text.len().min(START_BYTES)];
+        let content = detect_with_encoding(start, self.encoding);
+        if !file.reader.is_compressed() {
+            return Ok(content == Content::Text);
+        }
+        if content == Content::Unreadable {
+            // A search does not look into archives, so it cannot report this one.
+            return Err(io::Error::other(format!("it is {}", survey::Reason::Unreadable.text())));
+        }
+        Ok(true)
+    }
+
     /// Reads new lines of one log. Returns whether there may be more to read at once.
     async fn look_at(&mut self, path: &Path, log: &mut Log) -> io::Result<bool> {
         if !self.reopen_if_changed(path, log).await {
@@ -361,14 +375,7 @@ impl FileFollower {
         if let Some(current) = &log.current
             && current.is_new
         {
-            let start = &text[..text.len().min(START_BYTES)];
-            let content = detect_with_encoding(start, self.encoding);
-            let is_compressed = current.reader.is_compressed();
-            if is_compressed && content == Content::Unreadable {
-                // A search does not look into archives, so it cannot report this one.
-                return Err(io::Error::other(format!("it is {}", survey::Reason::Unreadable.text())));
-            }
-            if !is_compressed && content != Content::Text {
+            if !self.begins_as_text(current, &text)? {
                 // The file was empty when it was found, and has turned out not to be text. The next search
                 // skips it.
                 log.current = None;

@@ -33,6 +33,7 @@ use base::{Error, Result};
 use group::{AgentGroup, GROUP_HEADER, RESOLVE_INTERVAL};
 use model::Signal;
 use retries::StoredRequests;
+use std::collections::BTreeSet;
 use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
@@ -105,18 +106,8 @@ pub async fn run(config: OtlpReceiverConfig, job: Arc<Job>, stop: Stop) -> Resul
     let router = endpoints_at(paths).layer(map_response(add_headers)).with_state(receiver.clone());
     let loopback = network::listen::loopback().to_string();
     let host = if config.listen_address.is_empty() { &loopback } else { &config.listen_address };
-    let mut ports = vec![
-        config.http_port,
-        config.grpc_port,
-        config.zipkin_port,
-        config.jaeger_http_port,
-        config.jaeger_grpc_port,
-    ];
-    ports.retain(|port| *port != 0);
-    ports.sort_unstable();
-    ports.dedup();
     let allowed = AllowedOrigins(config.allowed_origins.clone().into());
-    let servers = ports.into_iter().map(|port| {
+    let servers = tcp_ports(&config).into_iter().map(|port| {
         let (router, allowed, job, mut stop) = (router.clone(), allowed.clone(), &job, stop.clone());
         let tls = tls.clone();
         async move {
@@ -169,6 +160,18 @@ fn check_ports(config: &OtlpReceiverConfig) -> Result<()> {
     config.auth.as_ref().map(Credentials::new).transpose()?;
     http::paths(config)?;
     http::response_headers(config).map(drop)
+}
+
+/// The distinct TCP ports that are turned on. Each serves all protocols.
+fn tcp_ports(config: &OtlpReceiverConfig) -> BTreeSet<u16> {
+    let ports = [
+        config.http_port,
+        config.grpc_port,
+        config.zipkin_port,
+        config.jaeger_http_port,
+        config.jaeger_grpc_port,
+    ];
+    ports.into_iter().filter(|port| *port != 0).collect()
 }
 
 fn group(config: &OtlpReceiverConfig) -> Result<Option<AgentGroup>> {

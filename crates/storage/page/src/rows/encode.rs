@@ -135,16 +135,27 @@ pub fn encode(signal: Signal, rows: &RowBuffer<'_>, options: SealOptions) -> Res
     let line_keys = words.map(|words| LineKeys { words: words.clone(), parts });
     let mut search = filter_keys.write(metadata, &mut writer);
     if signal.has_text_bodies() {
-        // References may halve the size of the body. The limit is doubled then, so that the counts do not become coarser.
-        let limit = (1 + usize::from(has_references)) * writer.bytes.len() / BODY_BYTES_PER_COUNTS_BYTE;
-        let run_times = rows.runs().map(|run| run.ts_ns);
-        let counts = counts::encode(run_times, metadata.sets(), metadata.row_numbers(), limit)?;
-        if let Some(mut counts) = counts {
-            writer.sections.append(&mut counts.sections);
-            search.append(&mut counts.bytes);
-        }
+        add_counts(rows, has_references, &mut writer, &mut search)?;
     }
     Ok(EncodedRows { has_columns, has_references, line_keys, writer, search, summary: None, bounds })
+}
+
+/// Adds the counts of `rows` to the `search` part of the page whose body is in `writer`, if they are small enough.
+fn add_counts(
+    rows: &RowBuffer<'_>,
+    has_references: bool,
+    writer: &mut SectionWriter,
+    search: &mut Vec<u8>,
+) -> Result<()> {
+    // References may halve the size of the body. The limit is doubled then, so that the counts do not become coarser.
+    let limit = (1 + usize::from(has_references)) * writer.bytes.len() / BODY_BYTES_PER_COUNTS_BYTE;
+    let run_times = rows.runs().map(|run| run.ts_ns);
+    let counts = counts::encode(run_times, rows.metadata.sets(), rows.metadata.row_numbers(), limit)?;
+    if let Some(mut counts) = counts {
+        writer.sections.append(&mut counts.sections);
+        search.append(&mut counts.bytes);
+    }
+    Ok(())
 }
 
 /// Encodes log lines as templates and columns. Returns `None` if `options` ask for text or the lines have too

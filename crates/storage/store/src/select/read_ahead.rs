@@ -90,8 +90,9 @@ impl Prefetch {
         let job = base::task::spawn_job("scan_fetch", async move {
             fetch.await.inspect_err(|error| tracing::debug!(%error, "cannot read ahead")).ok()?.pop()
         });
-        let (job, response) = (job.abort_handle(), job.map(|joined| joined.ok().flatten()));
-        Self { range, response: response.boxed().shared(), job, _lease: lease }
+        let abort_handle = job.abort_handle();
+        let response = job.map(|joined| joined.ok().flatten());
+        Self { range, response: response.boxed().shared(), job: abort_handle, _lease: lease }
     }
 
     /// Whether the request fetches all of `range`.

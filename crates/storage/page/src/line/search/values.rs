@@ -132,16 +132,25 @@ impl<'s> TableSearch<'_, 's, '_> {
                 context.charge(words.bytes.len() / 8)?;
                 Ok(search_fixed(words.bytes, *value_len as usize, count, kind, part))
             }
-            ColumnEncoding::Table(table) => {
-                let nested = match self.nested.get_mut(at).and_then(Option::take) {
-                    Some(nested) => nested,
-                    None => Box::new(TableSearch::new(context, table, self.places.of_column(at).clone())?),
-                };
-                let nested = self.nested.get_mut(at).map(|place| place.insert(nested));
-                nested.map_or(Ok(MatchSet::None), |nested| nested.find(kind, range))
-            }
+            ColumnEncoding::Table(table) => self.search_table(at, table, kind, range),
             ColumnEncoding::Reference(to) => context.search_restored(column, to.source.bytes(), kind, part),
         }
+    }
+
+    /// Searches the `table` in the column `at`. Its search is kept for the other parts of the needle.
+    fn search_table(
+        &mut self,
+        at: usize,
+        table: &'s Table,
+        kind: MatchKind,
+        range: Range<usize>,
+    ) -> Result<MatchSet, SearchStop> {
+        let Some(slot) = self.nested.get_mut(at) else { return Ok(MatchSet::None) };
+        let nested = match slot.take() {
+            Some(nested) => nested,
+            None => Box::new(TableSearch::new(self.context, table, self.places.of_column(at).clone())?),
+        };
+        slot.insert(nested).find(kind, range)
     }
 }
 
