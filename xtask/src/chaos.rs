@@ -1,6 +1,6 @@
 //! `cargo x chaos`: lets nodes of a cluster fail in their own network namespaces while clients write, and checks that every acknowledged
 //! row is read exactly once. With `--replace`, nodes and disks go for good. With `--outages`, volumes and a MinIO bucket lose content or
-//! are down, roles stop, nodes have wrong clocks or an earlier release, and alerts are checked, too.
+//! are down, roles stop, nodes have wrong clocks or the previous release, and alerts are checked, too.
 
 use crate::command;
 use std::path::PathBuf;
@@ -12,7 +12,7 @@ cargo x chaos --replace [OPTIONS]: nodes and disks go for good, as soon as the c
 cargo x chaos --outages [OPTIONS]: volumes lose content, objects expire, the bucket or a role is down, clocks step; checks alerts, too
   --faults NAMES   only these kinds, separated by commas; an unknown name lists them. Each runs at least once, also with --minutes 0
   --old-program FILE
-                   an earlier release, for the kinds `upgrade` and `rollback`; without it they are skipped
+                   the previous release, for the kinds `upgrade` and `rollback`; without it they are skipped
   needs `minio` on the PATH, or its absolute path in TREFOIL_TEST_MINIO
 all:
   --nodes COUNT  --minutes COUNT  --program FILE

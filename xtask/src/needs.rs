@@ -52,7 +52,7 @@ const NEEDS: &[(&str, When)] = &[
     ("a control group of 1 GB", When::Never),
     ("an optimised program in TREFOIL_BINARY", When::Never),
     ("the program of a new release", When::Never),
-    ("the programs of earlier releases", When::Never),
+    ("the program of the previous release", When::Never),
     ("three nodes of Apache Kafka", When::Never),
     ("a long run in a process of its own", When::Never),
     ("a long run: cargo x kafka", When::Never),

@@ -1,7 +1,8 @@
 //! Chaos with real processes, for what the simulation lacks: nodes that join and go for good ([`replace`]), and outages over MinIO, also
 //! with mixed releases ([`outage`]). Clients write all three signals, and every acknowledged row must be read exactly once.
 //!
-//! Each node has its own network namespace, address and disk. `cargo x chaos` runs these tests for as long as it is told.
+//! Each node has its own network namespace, address and disk. `cargo x chaos` runs these tests for as long as it is told. Only the
+//! rolling [`upgrade`] runs on the host's own network, and needs nothing but the program of the previous release.
 
 mod change;
 mod client;
@@ -16,6 +17,7 @@ mod node;
 mod outage;
 mod reckless;
 mod replace;
+mod upgrade;
 
 use replace::Plan;
 use std::time::Duration;

@@ -182,9 +182,9 @@ async fn send(path: &str, request: RequestBuilder) -> Result<(), String> {
     Err(format!("{path}: {status}: {}", answer.text().await.unwrap_or_default()))
 }
 
-/// Whether `error` says that nothing was found where data may be missing. Release 5c9e7080 answers 422 then.
+/// Whether `error` says that nothing was found where data may be missing.
 fn may_exist(error: &str) -> bool {
-    error.starts_with("422") || error.starts_with("503") && error.contains("the answer would be incomplete")
+    error.starts_with("503") && error.contains("the answer would be incomplete")
 }
 
 /// Notes of an answer about missing rows: warnings, as those to queries of lines and metrics, or the status of an incomplete trace.

@@ -3,13 +3,12 @@
 use super::client::ClusterClient;
 use super::node::{Node, SharedSettings};
 use super::{clock, network};
-use serde_json::{Value, json};
-use std::time::{Duration, Instant};
+use serde_json::json;
+use std::time::Duration;
 use tempfile::TempDir;
 
 /// Longest wait for a complete answer from any node. The host may be busy.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(300);
-const PAUSE: Duration = Duration::from_millis(100);
 
 /// The nodes, and what they share.
 pub struct Cluster {
@@ -51,23 +50,5 @@ impl Cluster {
     /// Leads requests to the nodes that have a process.
     pub fn update_server(&self) {
         self.server.set_urls(self.running().iter().map(|node| self.nodes[*node].url()).collect());
-    }
-
-    /// Waits until every running node sees all others as active.
-    pub async fn wait_until_complete(&self, longest: Duration) {
-        let (started, running) = (Instant::now(), self.running());
-        for node in running.iter().map(|number| &self.nodes[*number]) {
-            loop {
-                let ring = node.try_get("/ring", &[]).await;
-                let shards = ring.as_ref().ok().and_then(|ring| ring["shards"].as_array());
-                let is_active = |shard: &&Value| shard["state"] == "ACTIVE" && shard["read_only"] == false;
-                let active = shards.map_or(0, |shards| shards.iter().filter(is_active).count());
-                if active == running.len() {
-                    break;
-                }
-                assert!(started.elapsed() < longest, "node {} sees {ring:?}", node.number);
-                tokio::time::sleep(PAUSE).await;
-            }
-        }
     }
 }

@@ -11,8 +11,6 @@ use std::time::{Duration, Instant};
 pub const HEALTHY_LIMIT: Duration = Duration::from_secs(15 * 60);
 /// Time after which others must have noticed that a node is gone: heartbeats may be missing for ten seconds.
 pub const NOTICED: Duration = Duration::from_secs(15);
-/// Time after which a change may follow another when the program does not tell its health.
-const BLIND_WAIT: Duration = Duration::from_secs(30);
 const PAUSE: Duration = Duration::from_millis(200);
 
 /// Health of the cluster as one node tells it.
@@ -32,13 +30,12 @@ impl fmt::Display for Status {
 }
 
 impl Status {
-    /// Asks the next node that answers. `None` if the program does not tell its health.
-    pub async fn ask(server: &ClusterClient) -> Option<Self> {
+    /// Asks the next node that answers.
+    pub async fn ask(server: &ClusterClient) -> Self {
         let began = ProcessorTime::now();
         loop {
             let error = match server.try_get("/cluster/status", &[]).await {
-                Ok(status) => return Some(Self::read(&status)),
-                Err(error) if error.starts_with("404") => return None,
+                Ok(status) => return Self::read(&status),
                 Err(error) => error,
             };
             check_time(began, HEALTHY_LIMIT, || format!("no node tells its health: {error}"));
@@ -79,15 +76,7 @@ pub async fn wait(cluster: &mut Cluster, began: Instant, is_sudden: bool, watch:
         watch();
         cluster.nodes.iter_mut().for_each(|node| node.check_process());
         cluster.server.turn();
-        let Some(status) = Status::ask(&cluster.server).await else {
-            cluster.wait_until_complete(HEALTHY_LIMIT).await;
-            let waited = Instant::now();
-            while waited.elapsed() < BLIND_WAIT {
-                watch();
-                tokio::time::sleep(PAUSE).await;
-            }
-            return began.elapsed();
-        };
+        let status = Status::ask(&cluster.server).await;
         status
             .forget_missing(&cluster.server, |name| cluster.removed.iter().any(|removed| removed == name))
             .await;

@@ -169,11 +169,6 @@ impl Node {
         }
     }
 
-    /// Whether the process has ended by itself.
-    pub fn has_ended(&mut self) -> bool {
-        self.process.as_mut().and_then(Process::exit_status).is_some()
-    }
-
     /// Fails when the process has ended by itself.
     pub fn check_process(&mut self) {
         let ended = self.process.as_mut().and_then(Process::exit_status);

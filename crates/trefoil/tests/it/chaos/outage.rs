@@ -1,5 +1,5 @@
 //! Outages over a real MinIO: volumes lose content, objects expire, the bucket or a role is down, and a node has a wrong clock, no bucket
-//! or an earlier release. Data and alerts must stay right. A run goes on after a violation, with a new cluster if necessary, and lists all
+//! or the previous release. Data and alerts must stay right. A run goes on after a violation, with a new cluster if necessary, and lists all
 //! violations at its end.
 
 mod alerts;
@@ -45,7 +45,7 @@ pub struct Plan {
     pub faults: String,
     /// Evaluation interval of the rules.
     pub interval: Duration,
-    /// Program of an earlier release, for the faults with a mixed cluster.
+    /// Program of the previous release, for the faults with a mixed cluster.
     pub old_program: Option<PathBuf>,
 }
 
@@ -57,7 +57,7 @@ impl Plan {
         let mut cluster = Cluster::new(self.ingesters + 1, FLUSH_BYTES);
         let (minio, report) = (Minio::start().await, Arc::new(Report::new()));
         kinds.retain(|kind| self.can_run(*kind, &cluster, &report));
-        // An upgrade needs a cluster that an earlier release has founded. All other faults hit the newest formats.
+        // An upgrade needs a cluster that the previous release has founded. All other faults hit a cluster of this one.
         let (upgrades, others) = kinds.into_iter().partition(|kind| *kind == Kind::Upgrade);
         let (upgrades, others) = (
             Schedule::new(upgrades, Duration::ZERO, self.seed),

@@ -44,7 +44,7 @@ impl History {
         for _ in 0..2 + random.below(CHANGES_MAX - 1) {
             let change = Change::choose(random, cluster, plan.nodes, self.was_healthy.len());
             tokio::time::sleep(Duration::from_millis(random.below(GAP_MAX_S * 1000))).await;
-            let status = ask(cluster).await;
+            let status = Status::ask(&cluster.server).await;
             // A node that has just gone is not missed yet.
             let is_noticed = self.last_sudden.is_none_or(|last| last.elapsed() >= NOTICED);
             eprintln!("  {change}; the cluster was {status}");
@@ -94,17 +94,13 @@ pub async fn run(plan: &Plan) {
     );
 }
 
-async fn ask(cluster: &Cluster) -> Status {
-    Status::ask(&cluster.server).await.expect("the program does not tell its health")
-}
-
 /// Waits until the cluster is healthy, or, unless it `must` be, until it does not change any more.
 async fn settle(cluster: &mut Cluster, must: bool) -> Status {
     let (began, mut last) = (ProcessorTime::now(), (String::new(), Instant::now()));
     loop {
         cluster.nodes.iter_mut().for_each(|node| node.check_process());
         cluster.server.turn();
-        let status = ask(cluster).await;
+        let status = Status::ask(&cluster.server).await;
         // Changes overlap here, so a node may go before it has replaced another one.
         status.forget_missing(&cluster.server, |_| must).await;
         // Numbers of rows and seconds change all the time.

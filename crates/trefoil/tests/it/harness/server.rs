@@ -16,6 +16,8 @@ pub struct Server {
     pub otlp_http_port: u16,
     /// 0 if the configuration does not open it.
     pub otlp_grpc_port: u16,
+    /// Program of the next child process.
+    pub program: PathBuf,
     /// Additional command line arguments.
     pub flags: Vec<String>,
     /// Name of the configuration file; `None` starts the server without `-config.file`.
@@ -50,6 +52,7 @@ impl Server {
             http_port,
             otlp_http_port: 0,
             otlp_grpc_port: 0,
+            program: program(),
             flags: Vec::new(),
             config_name: Some(CONFIG_NAME),
             environment: Vec::new(),
@@ -126,10 +129,10 @@ impl Server {
     }
 
     fn spawn_child(&self) -> Process {
-        let mut command = Command::new(program());
+        let mut command = Command::new(&self.program);
         if let Some(cgroup) = &self.cgroup {
             command = Command::new("sh");
-            command.args(["-c", r#"echo $$ >"$0/cgroup.procs" && exec "$@""#]).arg(cgroup).arg(program());
+            command.args(["-c", r#"echo $$ >"$0/cgroup.procs" && exec "$@""#]).arg(cgroup).arg(&self.program);
         }
         command
             .current_dir(self.dir())

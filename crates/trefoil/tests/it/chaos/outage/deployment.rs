@@ -48,7 +48,7 @@ pub struct Deployment<'a> {
     pub report: Arc<Report>,
     /// Evaluation interval of the rules.
     pub interval: Duration,
-    /// Program of an earlier release.
+    /// Program of the previous release.
     pub old_program: Option<PathBuf>,
 }
 
@@ -166,10 +166,7 @@ impl<'a> Deployment<'a> {
 
     async fn describe_health(&self) -> String {
         let status = tokio::time::timeout(Duration::from_secs(10), Status::ask(&self.cluster.server)).await;
-        status
-            .ok()
-            .flatten()
-            .map_or("no node tells its health".to_owned(), |status| format!("it is {status}"))
+        status.map_or("no node tells its health".to_owned(), |status| format!("it is {status}"))
     }
 
     /// Checks that all is well again after a fault.

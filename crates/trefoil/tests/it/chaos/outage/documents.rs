@@ -69,7 +69,7 @@ pub fn silence(labels: &[(&str, &str)], comment: &str) -> Value {
     })
 }
 
-/// Makes the rule file of each tenant large, and then changes it a little. Releases store such a change in different formats.
+/// Makes the rule file of each tenant large, and then changes it a little. Such a change is stored in a journal.
 pub async fn change_large_rule_files(server: &ClusterClient, version: usize) -> Outcome {
     for server in TENANTS.map(|tenant| server.of_tenant(tenant.to_owned())) {
         for (name, runbook) in [("large", "x".repeat(LARGE_FILE_BYTES)), ("small", version.to_string())] {

@@ -24,9 +24,9 @@ pub enum Kind {
     Clock(Direction),
     /// One node alone loses the bucket.
     BucketForOne,
-    /// A cluster of an earlier release is upgraded, and one node is rolled back.
+    /// A cluster of the previous release is upgraded, and one node is rolled back.
     Upgrade,
-    /// One node of a cluster that this release has founded starts with an earlier release.
+    /// One node of a cluster that this release has founded starts with the previous release.
     Rollback,
 }
 

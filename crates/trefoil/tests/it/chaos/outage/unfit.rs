@@ -146,7 +146,7 @@ async fn watch_status(deployment: &Deployment<'_>, witness: &Node) -> Outcome {
     let (mut handover, mut unhealthy_since) = (Some(deployment.alerts.begin_change()), None::<Instant>);
     while unhealthy_since.is_none_or(|since| since.elapsed() < deployment.interval * INTERVALS) {
         let asked_after = began.elapsed();
-        let status = Status::ask(witness).await.ok_or("there is no status")?;
+        let status = Status::ask(witness).await;
         if status.is_healthy && asked_after > TAKEOVER_LIMIT {
             let explanation = processor_time.explain();
             return Err(format!(
@@ -171,7 +171,7 @@ async fn wait_until_fit(deployment: &Deployment<'_>) -> Outcome {
     let (began, _handover) = (Instant::now(), deployment.alerts.begin_change());
     for node in &deployment.cluster.nodes {
         loop {
-            let problem = match Status::ask(node).await.ok_or("there is no status")? {
+            let problem = match Status::ask(node).await {
                 status if !status.is_healthy => format!("says: {status}"),
                 _ if !node.is_ready().await => "is not ready".to_owned(),
                 _ => break,
