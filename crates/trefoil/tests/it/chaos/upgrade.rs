@@ -4,6 +4,7 @@
 //! TREFOIL_PREVIOUS_BINARY=<program> cargo test -p trefoil --test process chaos::upgrade -- --ignored --nocapture
 //! ```
 
+use super::LONGEST_WAIT;
 use super::client::ClusterClient;
 use super::health::Status;
 use super::load::{self, Load};
@@ -118,4 +119,5 @@ async fn a_cluster_of_the_previous_release_is_upgraded_under_writes() {
         tokio::time::timeout(TIMEOUT, rollout.load.stop()).await.expect("a push is not acknowledged");
     rollout.check_rows().await;
     eprintln!("the longest push took {longest:.1?}");
+    assert!(longest < LONGEST_WAIT, "a push has waited for longer than {LONGEST_WAIT:?}");
 }
