@@ -18,7 +18,7 @@ mod wait;
 
 pub use agent::Agent;
 pub use clock::{DAY, HOUR, MINUTE, TestClock};
-pub use command::{Output, program, run, run_on, trefoil};
+pub use command::{Output, program, run, run_on, trefoil, without_user_variables};
 pub use files::{file_holds, zstd_frames};
 pub use log::Log;
 pub use process::Process;

@@ -1,33 +1,23 @@
-//! Data directories that earlier releases have written. This release must open each of them and return all rows.
-//!
-//! `tests/fixtures/data_directories/<commit>` holds a directory written by that commit: two flushes of each signal, and rows that
-//! only the write-ahead log has, since the process was killed. The rows are those of [`Rows`], so that this file alone says
-//! what must be found. Add the directory of a new release with
-//!
-//! ```sh
-//! TREFOIL_BINARY=<program> TREFOIL_RELEASE=<commit> cargo test --test process write_data_directory -- --ignored
-//! ```
+//! The rows of all three signals that every data directory holds.
 
 use crate::harness::{Server, http_client};
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
-use std::path::{Path, PathBuf};
+use std::ops::Range;
 
-const DIRECTORIES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/fixtures/data_directories");
 /// Time of the first row: 2026-03-01T00:00:00Z.
-const START_S: i64 = 1_772_323_200;
-/// Rows of each signal that one push has. The first two pushes are flushed, the last one is not.
-const ROWS: i64 = 40;
-const PUSHES: i64 = 3;
-/// Limits that accept rows of any age.
-const LIMITS: &str = "reject_old_samples: false";
+pub const START_S: i64 = 1_772_323_200;
+/// Number of rows of each signal.
+pub const COUNT: i64 = 120;
+/// Number of the span that is also read by the id of its trace.
+const CHOSEN_SPAN: i64 = 40;
 
 /// Rows that every directory holds. Row `n` of each signal is `n` seconds after the start.
 struct Rows;
 
 impl Rows {
     fn all() -> impl Iterator<Item = i64> {
-        0..ROWS * PUSHES
+        0..COUNT
     }
 
     fn time_ns(n: i64) -> String {
@@ -67,7 +57,7 @@ impl Rows {
         };
         let points: Vec<Value> = numbers.iter().map(point).collect();
         json!({"resourceMetrics": [{"resource": {"attributes": []}, "scopeMetrics": [{"metrics": [
-            {"name": "queue_length", "gauge": {"dataPoints": points}}]}]}]})
+            {"name": "queue_length", "description": "Orders that wait", "gauge": {"dataPoints": points}}]}]}]})
     }
 
     fn traces(numbers: &[i64]) -> Value {
@@ -83,25 +73,41 @@ impl Rows {
     }
 }
 
-async fn push(server: &Server, path: &str, body: &Value) {
+async fn post(server: &Server, path: &str, body: &Value) {
     let request = http_client().post(format!("{}{path}", server.url()));
     let answer =
         request.header("content-type", "application/json").body(body.to_string()).send().await.unwrap();
     assert!(answer.status().is_success(), "{path}: {}", answer.text().await.unwrap());
 }
 
-/// Start and end of a range with all rows, in seconds.
-fn range() -> [(&'static str, String); 2] {
-    [("start", START_S.to_string()), ("end", (START_S + ROWS * PUSHES).to_string())]
+/// Pushes the rows `numbers` of each signal.
+pub async fn push(server: &Server, numbers: Range<i64>) {
+    let numbers: Vec<i64> = numbers.collect();
+    post(server, "/loki/api/v1/push", &Rows::logs(&numbers)).await;
+    post(server, "/otlp/v1/metrics", &Rows::metrics(&numbers)).await;
+    post(server, "/otlp/v1/traces", &Rows::traces(&numbers)).await;
 }
 
-async fn get(server: &Server, path: &str, params: &[(&str, &str)]) -> Value {
+/// Start and end of a range with all rows, in seconds.
+pub fn range() -> [(&'static str, String); 2] {
+    [("start", START_S.to_string()), ("end", (START_S + COUNT).to_string())]
+}
+
+/// The JSON response to a query over [`range`].
+pub async fn get(server: &Server, path: &str, params: &[(&str, &str)]) -> Value {
     let range = range();
     let request = http_client().get(format!("{}{path}", server.url())).query(params).query(&range);
     let answer = request.header("x-loki-response-encoding-flags", "categorize-labels").send().await.unwrap();
     let (status, text) = (answer.status(), answer.text().await.unwrap());
     assert_eq!(status, 200, "{path} {params:?}: {text}");
     serde_json::from_str(&text).unwrap()
+}
+
+/// Checks that `server` returns all rows.
+pub async fn check(server: &Server) {
+    check_logs(server).await;
+    check_metrics(server).await;
+    check_traces(server).await;
 }
 
 async fn check_logs(server: &Server) {
@@ -128,7 +134,7 @@ async fn check_metrics(server: &Server) {
     let params = [("query", "sum(queue_length)"), ("step", "1")];
     let answer = get(server, "/prometheus/api/v1/query_range", &params).await;
     let values = answer["data"]["result"][0]["values"].as_array().unwrap().clone();
-    assert_eq!(values.len() as i64, ROWS * PUSHES + 1, "one value for each second");
+    assert_eq!(values.len() as i64, COUNT + 1, "one value for each second");
     for n in Rows::all() {
         // The newest sample of each app: the app of row n and that of the last row of the other one.
         let newest = |app| (0..=n).rev().find(|m| Rows::app(*m) == app).map_or(0.0, |m| m as f64 * 0.5);
@@ -146,63 +152,10 @@ async fn check_traces(server: &Server) {
     let id = |trace: &Value| format!("{:0>32}", trace["traceID"].as_str().unwrap());
     let found: BTreeSet<String> = traces.iter().map(id).collect();
     assert_eq!(found, Rows::all().map(Rows::trace_id).collect());
-    let path = format!("/tempo/api/v2/traces/{}", Rows::trace_id(ROWS));
+    let path = format!("/tempo/api/v2/traces/{}", Rows::trace_id(CHOSEN_SPAN));
     let span = get(server, &path, &[]).await["trace"]["resourceSpans"][0]["scopeSpans"][0]["spans"][0].take();
     assert_eq!(
         (&span["name"], &span["startTimeUnixNano"]),
-        (&json!("POST /orders"), &json!(Rows::time_ns(ROWS)))
+        (&json!("POST /orders"), &json!(Rows::time_ns(CHOSEN_SPAN)))
     );
-}
-
-fn copy(from: &Path, to: &Path) {
-    std::fs::create_dir_all(to).unwrap();
-    for entry in std::fs::read_dir(from).unwrap() {
-        let entry = entry.unwrap();
-        let target = to.join(entry.file_name());
-        if entry.file_type().unwrap().is_dir() {
-            copy(&entry.path(), &target);
-        } else {
-            std::fs::copy(entry.path(), target).unwrap();
-        }
-    }
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn data_of_earlier_releases_is_read_whole() {
-    let releases: Vec<PathBuf> = std::fs::read_dir(DIRECTORIES).unwrap().map(|e| e.unwrap().path()).collect();
-    assert!(!releases.is_empty(), "{DIRECTORIES} has no data directories");
-    for release in releases {
-        eprintln!("{}", release.display());
-        let mut server = Server::with_limits(LIMITS);
-        copy(&release, &server.data());
-        server.start().await;
-        for is_flushed in [false, true] {
-            if is_flushed {
-                server.flush().await;
-            }
-            check_logs(&server).await;
-            check_metrics(&server).await;
-            check_traces(&server).await;
-        }
-    }
-}
-
-/// Writes the data directory of the release `TREFOIL_RELEASE`, whose program is `TREFOIL_BINARY`.
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs the program of a new release"]
-async fn write_data_directory() {
-    let release = std::env::var("TREFOIL_RELEASE").unwrap();
-    let mut server = Server::with_limits(LIMITS);
-    server.start().await;
-    let numbers: Vec<i64> = Rows::all().collect();
-    for (at, numbers) in numbers.chunks(ROWS as usize).enumerate() {
-        push(&server, "/loki/api/v1/push", &Rows::logs(numbers)).await;
-        push(&server, "/otlp/v1/metrics", &Rows::metrics(numbers)).await;
-        push(&server, "/otlp/v1/traces", &Rows::traces(numbers)).await;
-        if at as i64 + 1 < PUSHES {
-            server.flush().await;
-        }
-    }
-    server.kill();
-    copy(&server.data(), &Path::new(DIRECTORIES).join(release));
 }

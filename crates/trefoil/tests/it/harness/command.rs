@@ -31,7 +31,8 @@ pub fn trefoil(args: &[&str]) -> Command {
     command
 }
 
-pub(super) fn without_user_variables(program: &Path) -> Command {
+/// A command of `program` that the environment and the profile of the user do not change.
+pub fn without_user_variables(program: &Path) -> Command {
     let mut command = Command::new(program);
     for variable in USER_VARIABLES {
         command.env_remove(variable);
