@@ -1,7 +1,7 @@
 //! Files of the web application. Written by `npm run build` in `ui/`.
 
 /// Part of the files' paths that changes with their content.
-pub const VERSION: &str = "v-848ebd972cff";
+pub const VERSION: &str = "v-3a08067fa9bb";
 
 /// Name and content of each file.
 #[rustfmt::skip]
