@@ -116,7 +116,7 @@ jobs:
       - name: Create the release
         run: |
           gh release create "v$VERSION" files/* --verify-tag --title "Trefoil $VERSION" --notes-file - <<NOTES
-          Read the [upgrade notes]($GITHUB_SERVER_URL/$GITHUB_REPOSITORY/blob/v$VERSION/docs/reference/upgrade-notes.md) before you upgrade.
+          Read the [changelog]($GITHUB_SERVER_URL/$GITHUB_REPOSITORY/blob/v$VERSION/CHANGELOG.md) before you upgrade.
 
               docker run --publish 127.0.0.1:3100:3100 --volume trefoil:/data $IMAGE:$VERSION
               helm install trefoil oci://$CHARTS/trefoil --version $VERSION

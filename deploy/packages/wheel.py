@@ -39,6 +39,7 @@ def main() -> None:
         f"{info}/METADATA": (metadata.encode(), 0o644),
         f"{info}/WHEEL": (f"Wheel-Version: 1.0\nGenerator: trefoil\nRoot-Is-Purelib: false\nTag: {tag}\n".encode(), 0o644),
         f"{info}/licenses/LICENSE": ((ROOT / "LICENSE").read_bytes(), 0o644),
+        f"{info}/CHANGELOG.md": ((ROOT / "CHANGELOG.md").read_bytes(), 0o644),
         f"{info}/licenses/THIRD-PARTY-LICENSES": (pathlib.Path(licences).read_bytes(), 0o644),
     }
     record = ""

@@ -56,6 +56,10 @@ def check_version(program: Path, version: str) -> None:
     assert re.fullmatch(rf"trefoil {re.escape(version)} \(commit [0-9a-f]{{12}}\)\n", run(program, "--version"))
 
 
+def check_changelog(path: Path, version: str) -> None:
+    assert f"\n## {version}" in path.read_text()
+
+
 def check_licences(path: Path) -> None:
     text = path.read_text()
     assert all(re.search(rf"^{name} \d", text, re.M) for name in ("tokio", "zstd-sys", "svelte"))
@@ -89,6 +93,7 @@ def test_tarball(version: str, tmp_path: Path) -> None:
     folder = tmp_path / f"trefoil-{version}"
     check_version(folder / "trefoil", version)
     check_licences(folder / "THIRD-PARTY-LICENSES")
+    check_changelog(folder / "CHANGELOG.md", version)
     check_demo(folder / "trefoil", tmp_path)
     manual = run("man", "--local-file", "--warnings", folder / "trefoil.1", MANWIDTH="80")
     assert "trefoil query" in manual and str(tmp_path) not in manual
@@ -114,6 +119,7 @@ def test_debian_package(version: str, tmp_path: Path) -> None:
     run("dpkg-deb", "--raw-extract", package, tmp_path)
     check_version(tmp_path / "usr/bin/trefoil", version)
     check_licences(tmp_path / "usr/share/doc/trefoil/THIRD-PARTY-LICENSES")
+    check_changelog(tmp_path / "usr/share/doc/trefoil/CHANGELOG.md", version)
     check_demo(tmp_path / "usr/bin/trefoil", tmp_path)
     config = (tmp_path / "DEBIAN/conffiles").read_text().strip()
     run(tmp_path / "usr/bin/trefoil", f"-config.file={tmp_path}{config}", "-verify-config")
@@ -141,6 +147,7 @@ def test_wheel(version: str, tmp_path: Path) -> None:
     check_version(tmp_path / "bin/trefoil", version)
     (licences,) = tmp_path.glob("lib/*/site-packages/trefoil-*/licenses/THIRD-PARTY-LICENSES")
     check_licences(licences)
+    check_changelog(licences.parent.parent / "CHANGELOG.md", version)
 
 
 def test_image(version: str, tmp_path: Path) -> None:
@@ -163,6 +170,7 @@ def test_image(version: str, tmp_path: Path) -> None:
         archive.extractall(root, filter="tar")
     check_version(root / config["config"]["Entrypoint"][0].lstrip("/"), version)
     check_licences(root / "usr/share/doc/trefoil/THIRD-PARTY-LICENSES")
+    check_changelog(root / "usr/share/doc/trefoil/CHANGELOG.md", version)
     # The Containerfile makes the same image.
     containerfile = (DEPLOY / "image" / "Containerfile").read_text()
     for name in ("User", "WorkingDir"):
