@@ -140,7 +140,8 @@ pub fn generate_with(
     for rank in 0..streams {
         let share = (bytes as f64 / (rank + 1) as f64 / shares) as usize;
         let kind = KINDS[rank % KINDS.len()];
-        let (app, pod) = (format!("{kind}-{}", rank % APPS), format!("pod-{rank}"));
+        let app = format!("{kind}-{}", rank % APPS);
+        let pod = format!("pod-{rank}");
         let node = format!("node-{}", rank % NODES);
         let mut stream =
             StreamLines::new([("app", app.as_str()), ("kind", kind), ("pod", &pod), ("node", &node)]);
@@ -166,7 +167,8 @@ pub fn generate_with(
 pub fn generate_nested(bytes: usize, streams: usize, end_ns: i64) -> Corpus {
     let mut random = Random::default();
     let stream = |rank: usize| {
-        let (app, pod) = (format!("json-{}", rank % APPS), format!("pod-{rank}"));
+        let app = format!("json-{}", rank % APPS);
+        let pod = format!("pod-{rank}");
         let mut stream = StreamLines::new([("app", app.as_str()), ("kind", "json"), ("pod", &pod)]);
         while stream.raw_bytes() < bytes / streams {
             stream.push(line::generate_nested(&mut random).as_bytes(), None);
@@ -215,7 +217,8 @@ pub fn read(folder: &Path) -> Result<Corpus> {
     let mut files: Vec<_> = std::fs::read_dir(folder)?.flatten().map(|entry| entry.path()).collect();
     files.retain(|path| path.extension().is_some_and(|extension| extension == "log"));
     files.sort();
-    let (mut random, end_ns) = (Random::default(), base::Clock::System.now_ns());
+    let mut random = Random::default();
+    let end_ns = base::Clock::System.now_ns();
     let needle = "nova-needle-77aa40b25f1e9d3c".to_owned();
     let mut streams = Vec::new();
     for (rank, file) in files.iter().enumerate() {

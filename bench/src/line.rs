@@ -60,7 +60,8 @@ pub fn generate(kind: &str, random: &mut Random) -> String {
 /// Generates a line of `kind` that also names a user and a deployment.
 pub fn generate_long(kind: &str, random: &mut Random) -> String {
     let text = generate(kind, random);
-    let (user, build) = (random.below(50_000), random.below(3));
+    let user = random.below(50_000);
+    let build = random.below(3);
     let region = random.choose(&["eu-west-1", "us-east-2", "ap-south-1"]);
     match text.strip_suffix('}') {
         Some(open) => format!(r#"{open},"user":"u{user}","region":"{region}","version":"2.14.{build}"}}"#),
@@ -71,11 +72,19 @@ pub fn generate_long(kind: &str, random: &mut Random) -> String {
 /// Generates a JSON line of 14 fields, of which `http.status` is at least 500 in one line of 50.
 pub fn generate_nested(random: &mut Random) -> String {
     let status = if random.below(50) == 0 { 500 + random.below(4) } else { 200 };
-    let (level, message, path) = (random.choose(LEVELS), random.choose(MESSAGES), random.choose(PATHS));
-    let (class, method) = (random.choose(CLASSES), random.choose(&["GET", "GET", "POST", "PUT"]));
-    let (trace, span, latency) = (random.next_u64(), random.next_u64() >> 16, latency_ms(random));
-    let (bytes, user, thread) = (random.below(90_000), random.below(50_000), random.below(16));
-    let (plan, space) = (random.choose(&["free", "team", "enterprise"]), random.choose(SPACES));
+    let level = random.choose(LEVELS);
+    let message = random.choose(MESSAGES);
+    let path = random.choose(PATHS);
+    let class = random.choose(CLASSES);
+    let method = random.choose(&["GET", "GET", "POST", "PUT"]);
+    let trace = random.next_u64();
+    let span = random.next_u64() >> 16;
+    let latency = latency_ms(random);
+    let bytes = random.below(90_000);
+    let user = random.below(50_000);
+    let thread = random.below(16);
+    let plan = random.choose(&["free", "team", "enterprise"]);
+    let space = random.choose(SPACES);
     let http = format!(r#"{{"method":"{method}","path":"{path}","status":{status},"bytes":{bytes}}}"#);
     format!(
         r#"{{"level":"{level}","logger":"{class}","thread":"worker-{thread}","msg":"{message}","http":{http},"latency_ms":{latency},"user":{{"id":"u{user}","plan":"{plan}"}},"team":"{space}","trace_id":"{trace:016x}","span_id":"{span:012x}"}}"#
@@ -98,7 +107,10 @@ fn latency_ms(random: &mut Random) -> f64 {
 }
 
 fn nginx(text: &mut String, random: &mut Random) -> std::fmt::Result {
-    let (a, b, c, ms) = (random.below(4), random.below(250), random.below(250), duration_ms(random));
+    let a = random.below(4);
+    let b = random.below(250);
+    let c = random.below(250);
+    let ms = duration_ms(random);
     write!(
         text,
         "10.{a}.{b}.{c} - - [21/Nov/2026:10:{:02}:{:02} +0000] ",
@@ -135,7 +147,8 @@ fn logfmt(text: &mut String, random: &mut Random) -> std::fmt::Result {
 }
 
 fn java(text: &mut String, random: &mut Random) -> std::fmt::Result {
-    let (class, message) = (random.choose(CLASSES), random.choose(MESSAGES));
+    let class = random.choose(CLASSES);
+    let message = random.choose(MESSAGES);
     write!(text, "2026-11-21 10:{:02}:{:02},{:03} ", random.below(60), random.below(60), random.below(1000))?;
     let failed = random.below(4) == 0;
     let level = if failed { "ERROR" } else { random.choose(&["INFO", "INFO", "WARN", "DEBUG"]) };

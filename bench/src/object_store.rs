@@ -73,11 +73,12 @@ impl ObjectStore {
     }
 
     fn list(&self, prefix: &str, after: &str, is_flat: bool) -> std::io::Result<Response> {
-        let (mut folders, mut items) = (vec![prefix.to_owned()], Vec::new());
+        let mut folders = vec![prefix.to_owned()];
+        let mut items = Vec::new();
         while let Some(folder) = folders.pop() {
             for entry in std::fs::read_dir(self.folder.join(&folder)).into_iter().flatten().flatten() {
-                let (name, metadata) =
-                    (format!("{folder}{}", entry.file_name().display()), entry.metadata()?);
+                let name = format!("{folder}{}", entry.file_name().display());
+                let metadata = entry.metadata()?;
                 match (metadata.is_dir(), is_flat) {
                     (true, true) => items.push(format!("<CommonPrefixes><Prefix>{name}/</Prefix></CommonPrefixes>")),
                     (true, false) => folders.push(format!("{name}/")),
@@ -129,7 +130,8 @@ async fn answer(
     (method, uri, headers): (Method, Uri, HeaderMap),
     body: Bytes,
 ) -> Response {
-    let (latency, earlier_trips) = (*store.latency.lock(), store.round_trips.load(Relaxed));
+    let latency = *store.latency.lock();
+    let earlier_trips = store.round_trips.load(Relaxed);
     if !latency.is_zero() {
         tokio::time::sleep(latency).await;
     }

@@ -136,7 +136,8 @@ fn java(random: &mut Random, ms: u64) -> String {
 pub fn generate(bytes: usize, mut next_line: impl FnMut(&mut Random, u64) -> Vec<u8>) -> RowColumns {
     let mut random = Random(1);
     let mut lines: Vec<(i64, Vec<u8>)> = Vec::new();
-    let (mut ts_ns, mut generated) = (1_700_000_000_000_000_000i64, 0);
+    let mut ts_ns = 1_700_000_000_000_000_000i64;
+    let mut generated = 0;
     while generated < bytes {
         let gap = -((random.below(1_000_000) as f64 + 1.0) / 1_000_001.0).ln() * 2e7;
         ts_ns += gap as i64;

@@ -65,7 +65,8 @@ impl Fixture {
         readers: &[(&str, &str, bool)],
         seconds: f64,
     ) -> Result<Vec<f64>> {
-        let (&(name, path, text, pointer), started) = (query, Instant::now());
+        let &(name, path, text, pointer) = query;
+        let started = Instant::now();
         let mut costs = vec![Vec::new(); readers.len()];
         for round in
             (0..).take_while(|round| *round < ROUNDS_MIN || started.elapsed().as_secs_f64() < seconds)

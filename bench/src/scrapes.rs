@@ -163,7 +163,8 @@ impl Scrapes {
             self.series.iter().map(|series| first_value(series, &mut random)).collect();
         let requests = self.requests_per_scrape();
         (0..self.scrapes * requests).map(move |number| {
-            let (scrape, request) = (number / requests, number % requests);
+            let scrape = number / requests;
+            let request = number % requests;
             let start = request * self.series_per_request;
             let end = (start + self.series_per_request).min(self.series.len());
             let mut body = Vec::new();

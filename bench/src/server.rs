@@ -69,7 +69,8 @@ impl Server {
     }
 
     async fn wait_until_ready(&mut self) -> Result<()> {
-        let (kind, started) = (self.kind(), Instant::now());
+        let kind = self.kind();
+        let started = Instant::now();
         let path = match kind {
             Kind::Trefoil | Kind::Tempo => "ready",
             Kind::Prometheus => "-/ready",
@@ -145,7 +146,8 @@ impl Server {
     /// Returns the body of the response, which must be a success.
     pub async fn send(&self, request: RequestBuilder) -> Result<String> {
         let response = request.send().await?;
-        let (url, status) = (response.url().clone(), response.status());
+        let url = response.url().clone();
+        let status = response.status();
         let text = String::from_utf8_lossy(&response.bytes().await?).into_owned();
         ensure!(status.is_success(), "{:?}: {url}: {status}: {text}", self.kind());
         Ok(text)

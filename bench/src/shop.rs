@@ -98,7 +98,8 @@ impl Traces {
 
 /// Spans of one trace with the position of their service, oldest first. A call is a span of the caller and one of the service.
 fn trace(number: u64, start_ns: i64, random: &mut Random, expected: &mut SpanCounts) -> Vec<(usize, Span)> {
-    let (first, second) = (random.next().to_be_bytes(), random.next().to_be_bytes());
+    let first = random.next().to_be_bytes();
+    let second = random.next().to_be_bytes();
     let trace_id = std::array::from_fn(|at| if at < 8 { first[at] } else { second[at - 8] });
     let mut spans: Vec<(usize, Span)> = Vec::new();
     let mut server_ids = [[0; 8]; CALLS.len()];

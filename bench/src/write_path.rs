@@ -74,8 +74,10 @@ async fn open(dir: &Path, limits: &Limits, flush_bytes: u64) -> Result<Store> {
     config.trefoil.flush_bytes = ByteSize(flush_bytes);
     config.tuning.wal_size = huge;
     config.compactor.compaction_interval = base::unit::Period(0);
-    let (bucket, limits) = (Bucket::memory(), limits.clone().fixed());
-    let (config, registry) = (Arc::new(config), Registry::default());
+    let bucket = Bucket::memory();
+    let limits = limits.clone().fixed();
+    let config = Arc::new(config);
+    let registry = Registry::default();
     let shared = SharedResources::new(config, bucket, limits, Clock::System, registry, Pool::new(1)?);
     let store = Store::open(Signal::Line, shared).await?;
     store.started().await?;
@@ -96,9 +98,12 @@ pub async fn measure(
     };
     let dir = tempfile::tempdir()?;
     let store = open(dir.path(), &limits, flush_bytes).await?;
-    let (limits, streams) = (Arc::new(limits), StreamCache::default());
-    let (mut costs, mut creating) = (StageCosts::default(), 0.0);
-    let (process, thread) = (ClockId::ProcessCPUTime, ClockId::ThreadCPUTime);
+    let limits = Arc::new(limits);
+    let streams = StreamCache::default();
+    let mut costs = StageCosts::default();
+    let mut creating = 0.0;
+    let process = ClockId::ProcessCPUTime;
+    let thread = ClockId::ThreadCPUTime;
     let before = cpu_seconds(process);
     loop {
         let started = cpu_seconds(thread);

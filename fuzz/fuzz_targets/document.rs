@@ -7,7 +7,8 @@ use xxhash_rust::xxh3::xxh3_64;
 libfuzzer_sys::fuzz_target!(|bytes: &[u8]| {
     let _ = tenant_state::documents::decode(Bytes::copy_from_slice(bytes));
     let Some(header) = bytes.iter().position(|byte| *byte == b'\n') else { return };
-    let (header, content) = (&bytes[..header], &bytes[header + 1..]);
+    let content = &bytes[header + 1..];
+    let header = &bytes[..header];
     let magic = header.len().saturating_sub(16);
     let checksum = format!("{:016x}\n", xxh3_64(content));
     let valid = Bytes::from([&header[..magic], checksum.as_bytes(), content].concat());

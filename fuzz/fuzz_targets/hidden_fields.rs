@@ -7,8 +7,8 @@ use serde_json::{Value, json};
 use std::sync::LazyLock;
 
 static HIDDEN: LazyLock<HiddenFields> = LazyLock::new(|| {
-    let (fields, values) =
-        (["password", "user.name"].map(String::from), ["email", "ip", "card"].map(String::from));
+    let fields = ["password", "user.name"].map(String::from);
+    let values = ["email", "ip", "card"].map(String::from);
     HiddenFields::new("personal", &fields, &values, &[r"key\S+".into(), "00".into()]).unwrap()
 });
 

@@ -3,7 +3,8 @@
 
 libfuzzer_sys::fuzz_target!(|bytes: &[u8]| {
     let split = |size: usize| {
-        let (mut splitter, mut items) = (kubernetes::ListSplitter::default(), Vec::new());
+        let mut splitter = kubernetes::ListSplitter::default();
+        let mut items = Vec::new();
         for chunk in bytes.chunks(size) {
             let _ = splitter.push(chunk, &mut |item| {
                 items.push(item.to_vec());

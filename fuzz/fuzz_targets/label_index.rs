@@ -16,7 +16,8 @@ struct Input<'a> {
 
 /// Ends of the entries of a table, and the entries.
 fn table<'a>(entries: impl Iterator<Item = &'a [u8]>) -> (Vec<u32>, Vec<u8>) {
-    let (mut ends, mut bytes) = (Vec::new(), Vec::new());
+    let mut ends = Vec::new();
+    let mut bytes = Vec::new();
     for entry in entries {
         bytes.extend_from_slice(entry);
         ends.push(bytes.len() as u32);

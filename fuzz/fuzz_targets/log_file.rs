@@ -8,7 +8,8 @@ use logfile::{Entry, EntryReader, TimeSettings};
 libfuzzer_sys::fuzz_target!(|bytes: &[u8]| {
     let zone = jiff::tz::TimeZone::UTC;
     let latest_ns = 1_766_214_393_000_000_000;
-    let (mut live, lines) = (LiveTimes::new(zone.clone(), latest_ns), bytes.split(|byte| *byte == b'\n'));
+    let mut live = LiveTimes::new(zone.clone(), latest_ns);
+    let lines = bytes.split(|byte| *byte == b'\n');
     live.learn(lines.clone(), latest_ns);
     for line in lines {
         for (ts_ns, _) in [live.of_live_line(line, latest_ns), live.of_old_line(line, latest_ns)] {

@@ -23,7 +23,8 @@ libfuzzer_sys::fuzz_target!(|line: &[u8]| {
         {"type": "container", "add_metadata_from_filepath": false},
     ]});
     let keys = Keys::new("", &settings);
-    let (mut pipeline, mut out) = (Pipeline::new(&keys.items("operators")), Vec::new());
+    let mut pipeline = Pipeline::new(&keys.items("operators"));
+    let mut out = Vec::new();
     assert!(keys.finish().is_ok());
     pipeline.process(record, (), 1, &mut out);
     pipeline.flush(|()| true, 1, &mut out);

@@ -12,7 +12,8 @@ libfuzzer_sys::fuzz_target!(|bytes: &[u8]| {
     let _ = splunk::acknowledgements(bytes);
     let _ = Endpoint::new(bytes.len().is_multiple_of(2), &String::from_utf8_lossy(bytes), "");
     let _ = json_lines::decode(bytes, &mut DocumentsBuilder::new(&MAPPING, 1 << 24));
-    let (mut builder, defaults) = (DocumentsBuilder::new(&MAPPING, 1 << 24), splunk::Defaults::default());
+    let mut builder = DocumentsBuilder::new(&MAPPING, 1 << 24);
+    let defaults = splunk::Defaults::default();
     let Ok(actions) = decode_bulk(bytes, "logs", &mut builder) else { return };
     let Ok(metrics) = splunk::decode_events(bytes, &defaults, &mut builder) else { return };
     let Ok(()) = splunk::decode_raw(bytes, &defaults, &mut builder) else { return };

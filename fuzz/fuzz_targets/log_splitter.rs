@@ -11,7 +11,8 @@ libfuzzer_sys::fuzz_target!(|bytes: &[u8]| {
     let pattern = ["", "^a", "$", "a*"][choice / 8 % 4];
     let settings = serde_json::json!({"encoding": encoding, "max_log_size": 16, "multiline": {key: pattern}});
     let splitter = Splitter::new(&config::keys::Keys::new("", &settings));
-    let (mut state, mut buffer) = (SplitState::default(), Vec::new());
+    let mut state = SplitState::default();
+    let mut buffer = Vec::new();
     for piece in bytes.chunks(7) {
         buffer.extend_from_slice(piece);
         let (_, used) = splitter.split(&buffer, splitter.encoding, piece.len() < 7, &mut state);

@@ -3,7 +3,8 @@
 
 libfuzzer_sys::fuzz_target!(|bytes: &[u8]| {
     let push = wire::loki::proto::push(bytes);
-    let (mut entry_count, mut has_invalid_labels) = (0, false);
+    let mut entry_count = 0;
+    let mut has_invalid_labels = false;
     let streams = wire::loki::proto::each_stream(bytes, |stream| match stream.parse_labels() {
         Ok(labels) => entry_count += stream.into_push(labels).entry_count(),
         Err(_) => has_invalid_labels = true,

@@ -7,7 +7,8 @@ use wire::otlp::metrics::translate::{TranslationOptions, to_series};
 use wire::otlp::metrics::{json, json_to_proto, proto};
 
 libfuzzer_sys::fuzz_target!(|bytes: &[u8]| {
-    let (tenant, limits) = (Tenant::single(), Limits::default());
+    let tenant = Tenant::single();
+    let limits = Limits::default();
     let options = TranslationOptions {
         has_suffixes: true,
         keeps_utf8: false,

@@ -17,7 +17,8 @@ fuzz_target!(|body: &[u8]| {
         let labels = scope.origin.labels();
         assert_eq!(Origin::from_labels(labels.as_ref()).labels(), labels);
         for span in &scope.spans {
-            let (metadata, mut bytes) = (span.metadata(), Vec::new());
+            let metadata = span.metadata();
+            let mut bytes = Vec::new();
             span.encode_body(&mut bytes);
             let row = RowRef { ts_ns: span.start_ns, body: &bytes, metadata: metadata.as_ref() };
             let decoded = Span::decode(&row).expect("an encoded span decodes");

@@ -35,8 +35,10 @@ libfuzzer_sys::fuzz_target!(|text: &str| {
     for (context, item, inner) in CONTEXTS {
         let statement = Statement::parse(text, context);
         let condition = Condition::parse(text, context);
-        let (mut resource, mut scope) = (record(&RESOURCE), record(&SCOPE));
-        let (mut item, mut inner) = (item.map(record), inner.map(record));
+        let mut resource = record(&RESOURCE);
+        let mut scope = record(&SCOPE);
+        let mut item = item.map(record);
+        let mut inner = inner.map(record);
         let mut ctx = EvalContext {
             scope: Some(&mut scope),
             item: item.as_mut(),

@@ -79,7 +79,8 @@ fn read(path: &Path, kind: SourceKind) {
 
 libfuzzer_sys::fuzz_target!(|storage: Storage<'_>| {
     DIRECTORY.with(|directory| {
-        let (block, log) = (directory.path().join("block"), directory.path().join("wal"));
+        let block = directory.path().join("block");
+        let log = directory.path().join("wal");
         for directory in [&block.join("chunks"), &log] {
             std::fs::create_dir_all(directory).expect("the disk has space");
         }

@@ -37,7 +37,8 @@ impl SeriesVisitor for Comparison<'_> {
 libfuzzer_sys::fuzz_target!(|bytes: &[u8]| {
     let _ = write_v1::decode(bytes, &mut RoundTrip);
     let _ = write_v2::decode(bytes, &mut RoundTrip);
-    let (tenant, limits) = (Tenant::single(), Limits::default());
+    let tenant = Tenant::single();
+    let limits = Limits::default();
     for version in [1, 2] {
         let mut admission = push_admission::samples::SampleAdmission::new(&tenant, &limits, 0, 1 << 20);
         let _ = match version {

@@ -15,7 +15,8 @@ static SETTINGS: LazyLock<Settings> = LazyLock::new(|| Settings {
 });
 
 libfuzzer_sys::fuzz_target!(|bytes: &[u8]| {
-    let (mut aggregator, mut framing) = (Aggregator::new(SETTINGS.clone()), Framing::default());
+    let mut aggregator = Aggregator::new(SETTINGS.clone());
+    let mut framing = Framing::default();
     aggregator.add(bytes, 1);
     bytes.chunks(7).for_each(|piece| framing.add(piece, &mut aggregator, 2));
     framing.end(true, &mut aggregator, 2);

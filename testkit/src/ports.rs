@@ -85,7 +85,8 @@ mod tests {
     /// The two owners share nothing but the system's sockets, as two processes do.
     #[test]
     fn two_owners_get_different_ports_with_few_open_files() {
-        let (mut owners, mut ports) = ([Reservations::new(), Reservations::new()], BTreeSet::new());
+        let mut owners = [Reservations::new(), Reservations::new()];
+        let mut ports = BTreeSet::new();
         for turn in 0..400 {
             let port = owners[turn % 2].next_port().unwrap();
             assert!(PORTS.contains(&port) && ports.insert(port), "{port}");

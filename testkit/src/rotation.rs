@@ -40,7 +40,8 @@ const NAMINGS: [Naming; 7] = [
 impl Naming {
     /// The name of the file `index` among `count` rotated ones, the oldest first.
     fn name(self, index: usize, count: usize) -> String {
-        let (day, counter) = (10 + index / 4, 8 + index % 4);
+        let day = 10 + index / 4;
+        let counter = 8 + index % 4;
         match self {
             Self::FallingCounter => format!("a.log.{}", count - index),
             Self::FallingCounterInStem => format!("a.{}.log", count - index),
@@ -84,7 +85,8 @@ impl Logger {
         pick: &mut dyn FnMut(usize) -> usize,
         gzip: fn(&[u8]) -> Vec<u8>,
     ) -> io::Result<Self> {
-        let (naming, old_count) = (NAMINGS[scheme % NAMINGS.len()], pick(4));
+        let naming = NAMINGS[scheme % NAMINGS.len()];
+        let old_count = pick(4);
         // Log4j 2 cannot delay the compression.
         let delay = usize::from(!matches!(naming, Naming::RisingCounter));
         let is_dated = matches!(naming, Naming::DatedLog);
@@ -157,7 +159,8 @@ impl Logger {
     /// # Errors
     /// Errors of the file system.
     pub fn write(&mut self, count: usize) -> io::Result<Vec<String>> {
-        let (numbers, shop) = (self.line_count..self.line_count + count, self.folder.display());
+        let numbers = self.line_count..self.line_count + count;
+        let shop = self.folder.display();
         let lines: Vec<String> =
             numbers.map(|number| format!("order {number} was placed in {shop}")).collect();
         self.line_count += count;
@@ -201,7 +204,8 @@ impl Logger {
     }
 
     fn compress(&self, original: &Path, archive: &Path) -> io::Result<()> {
-        let (mut archive, packed) = (File::create(archive)?, (self.gzip)(&fs::read(original)?));
+        let mut archive = File::create(archive)?;
+        let packed = (self.gzip)(&fs::read(original)?);
         for half in packed.chunks(packed.len().div_ceil(2)) {
             archive.write_all(half)?;
             std::thread::sleep(TICK / 2);

@@ -48,7 +48,9 @@ fn run_canary(binary: &Path, data: &Path, minutes: &str) -> Result<(), String> {
         .args(["--addr", &format!("http://127.0.0.1:{PORT}")])
         .spawn()
         .map_err(|e| format!("{}: {e}", binary.display()))?;
-    let (mut started, mut merged, mut kills) = (Instant::now(), Instant::now(), 0u64);
+    let mut started = Instant::now();
+    let mut merged = Instant::now();
+    let mut kills = 0u64;
     let status = loop {
         if let Some(status) = canary.try_wait().map_err(|e| e.to_string())? {
             break status;

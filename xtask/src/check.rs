@@ -81,7 +81,8 @@ fn print_plan(selection: &Selection) {
 /// The files in which the working tree differs from the merge base with `base`. By default that is `main`, or else the last commit's
 /// parent.
 fn changed_files(base: Option<&str>) -> Result<BTreeSet<String>, String> {
-    let (branch, root) = (base.unwrap_or("main"), source::root());
+    let branch = base.unwrap_or("main");
+    let root = source::root();
     let merge_base = git::output(&root, &["merge-base", branch, "HEAD"])
         .map_err(|error| format!("{error}\nName the revision to compare with: cargo x check BASE"))?;
     let files = git::files_changed_since(&root, &merge_base)?;

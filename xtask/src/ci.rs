@@ -77,7 +77,9 @@ pub fn run(args: &[String]) -> Result<(), String> {
         println!("{USAGE}");
         return Ok(());
     }
-    let (options, checkout, cache) = (Options::parse(args)?, source::root(), cache_folder()?);
+    let options = Options::parse(args)?;
+    let checkout = source::root();
+    let cache = cache_folder()?;
     let checked = CheckedCommits::new(&cache, &checkout);
     let is_for_changes = !options.is_all && options.names.is_empty();
     let base = is_for_changes.then(|| checked.base(options.since)).transpose()?;

@@ -27,7 +27,8 @@ pub fn run(args: &[String]) -> Result<(), String> {
     let data = std::env::temp_dir().join(format!("trefoil-conformance-{}", std::process::id()));
     std::fs::create_dir_all(&data).map_err(|e| format!("cannot create {}: {e}", data.display()))?;
     let roles = if is_cluster { ROLES } else { &["all"] };
-    let (mut servers, mut port) = (Vec::new(), 0);
+    let mut servers = Vec::new();
+    let mut port = 0;
     for role in roles {
         [port] = testkit::free_ports().map_err(|error| format!("no free port: {error}"))?;
         let mut server = server(&program, &recordings, &data, port);
@@ -85,7 +86,8 @@ fn join(server: &mut Command, name: &str, data: &Path) {
 }
 
 fn start(server: &mut Command, port: u16) -> Result<Server, String> {
-    let (server, started) = (Server::start(server)?, Instant::now());
+    let server = Server::start(server)?;
+    let started = Instant::now();
     while started.elapsed() < START_TIMEOUT {
         if is_ready(port).unwrap_or(false) {
             return Ok(server);

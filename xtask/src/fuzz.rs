@@ -116,7 +116,8 @@ fn fuzz(target: String, seconds: u64) -> Outcome {
         lines.iter().position(|line| line.contains("panicked at") || line.contains("ERROR: libFuzzer"));
     let shown = lines.iter().skip(cause.unwrap_or(lines.len().saturating_sub(ERROR_LINES))).take(ERROR_LINES);
     let error = (!is_success).then(|| shown.copied().collect::<Vec<_>>().join("\n"));
-    let (inputs, coverage) = (inputs.unwrap_or("no").trim().to_owned(), coverage.unwrap_or("0").to_owned());
+    let inputs = inputs.unwrap_or("no").trim().to_owned();
+    let coverage = coverage.unwrap_or("0").to_owned();
     Outcome { target, inputs, coverage, failures, error }
 }
 

@@ -94,7 +94,8 @@ fn parse(text: &str) -> Option<DeclaredMetric> {
 fn dashboard(metrics: &[DeclaredMetric]) -> String {
     let mut panels = String::new();
     for (at, metric) in metrics.iter().enumerate() {
-        let (x, y) = (at % PANELS_PER_ROW * PANEL_WIDTH, at / PANELS_PER_ROW * PANEL_HEIGHT);
+        let x = at % PANELS_PER_ROW * PANEL_WIDTH;
+        let y = at / PANELS_PER_ROW * PANEL_HEIGHT;
         let separator = if at == 0 { "" } else { ",\n" };
         let _ = write!(
             panels,
@@ -146,7 +147,8 @@ fn unit(metric: &DeclaredMetric) -> &'static str {
 
 /// Rate of a counter, sum of a gauge, 99th percentile of a histogram.
 fn query(metric: &DeclaredMetric) -> String {
-    let (name, labels) = (&metric.name, metric.labels.join(", "));
+    let name = &metric.name;
+    let labels = metric.labels.join(", ");
     match metric.kind {
         Kind::Counter => format!("sum by ({labels}) (rate({name}[$__rate_interval]))"),
         Kind::Gauge => format!("sum by ({labels}) ({name})"),

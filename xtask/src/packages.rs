@@ -47,7 +47,8 @@ impl Package {
 
 /// All members of the workspace.
 pub fn all() -> Vec<Package> {
-    let (root, mut packages) = (source::root(), Vec::new());
+    let root = source::root();
+    let mut packages = Vec::new();
     let workspace = fs::read_to_string(root.join("Cargo.toml")).unwrap_or_default();
     let members = workspace.split_once("\nmembers = [").and_then(|(_, rest)| rest.split(']').next());
     let patterns = members.unwrap_or_default().split('"').skip(1).step_by(2);
@@ -88,7 +89,8 @@ pub fn with_imports<'a>(packages: &'a [Package], package: &'a Package) -> BTreeS
 
 /// The package `name`, and the packages whose code or tests contain its code.
 pub fn with_importers<'a>(packages: &'a [Package], name: &'a str) -> BTreeSet<&'a str> {
-    let (mut names, mut unvisited) = (BTreeSet::from([name]), vec![name]);
+    let mut names = BTreeSet::from([name]);
+    let mut unvisited = vec![name];
     while let Some(imported) = unvisited.pop() {
         for package in packages.iter().filter(|package| package.imports.iter().any(|name| name == imported)) {
             if names.insert(&package.name) {

@@ -163,7 +163,8 @@ pub fn count_containing(corpus: &Corpus, needle: &str) -> u64 {
 /// Path and parameters of a query. Range queries begin at a multiple of the step, as those of dashboards.
 pub fn request(query: &Query, range_ns: (i64, i64)) -> (&'static str, Vec<(&'static str, String)>) {
     // The end of a time range is exclusive.
-    let (start_ns, end_ns) = (range_ns.0, range_ns.1 + 1_000_000);
+    let start_ns = range_ns.0;
+    let end_ns = range_ns.1 + 1_000_000;
     let mut params = vec![("query", query.text.clone()), ("limit", "100".to_owned())];
     let mut range = |start_ns: i64, end_ns: i64| {
         params.extend([("start", start_ns.to_string()), ("end", end_ns.to_string())]);

@@ -100,7 +100,8 @@ impl Launch {
     }
 
     fn arguments(&self) -> Result<Vec<String>> {
-        let (data, port) = (self.folder.join("data").display().to_string(), self.ports[0]);
+        let data = self.folder.join("data").display().to_string();
+        let port = self.ports[0];
         let victoria = vec![
             format!("-storageDataPath={data}"),
             format!("-httpListenAddr=127.0.0.1:{port}"),
@@ -135,7 +136,8 @@ impl Launch {
             // These servers log at each start, which would break up the tables.
             self.command.stderr(std::fs::File::create(self.folder.join(LOG_FILE))?);
         }
-        let (arguments, http) = (self.arguments()?, reqwest::Client::builder().no_proxy().build()?);
+        let arguments = self.arguments()?;
+        let http = reqwest::Client::builder().no_proxy().build()?;
         let child = ChildGuard::spawn(self.command.args(arguments).stdout(Stdio::null()))?;
         let url = format!("http://127.0.0.1:{}", self.ports[0]);
         let mut server = Server { launch: self, child, url, http };

@@ -25,9 +25,12 @@ impl Traces {
 
     /// Like [`Traces::wide`], with `push_spans` in a push.
     pub fn wide_in_pushes_of(push_spans: usize, start_ns: i64, end_ns: i64, count: usize) -> Self {
-        let (mut random, mut traces, mut tickets) = (Random(7), Self::default(), 0);
+        let mut random = Random(7);
+        let mut traces = Self::default();
+        let mut tickets = 0;
         let mut pending = BTreeMap::<(usize, u64), Vec<Span>>::new();
-        let (step_ns, rare_step) = ((end_ns - start_ns) / count as i64, count.div_ceil(RARE_TRACES));
+        let step_ns = (end_ns - start_ns) / count as i64;
+        let rare_step = count.div_ceil(RARE_TRACES);
         for number in 0..count {
             let at_ns = start_ns + step_ns * number as i64 + random.below(step_ns as u64) as i64;
             let mut spans = trace(number as u64, at_ns, &mut random, &mut traces.counts);

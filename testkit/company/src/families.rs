@@ -71,7 +71,8 @@ impl Scope {
 
 /// All families of the table.
 pub fn all() -> Vec<Family> {
-    let (mut families, mut section) = (Vec::new(), "");
+    let mut families = Vec::new();
+    let mut section = "";
     for line in include_str!("families.txt").lines().filter(|line| !line.is_empty() && !line.starts_with('#'))
     {
         if line.starts_with('[') {
@@ -88,11 +89,13 @@ pub fn all() -> Vec<Family> {
 
 /// The family of a row without choices, or those of a histogram.
 fn parse(section: &str, row: &str, noise: u64) -> Option<Vec<Family>> {
-    let (mut shared, mut words) =
-        (section.split_whitespace(), row.trim_start_matches('*').split_whitespace());
+    let mut shared = section.split_whitespace();
+    let mut words = row.trim_start_matches('*').split_whitespace();
     let scope_name = shared.next()?;
     let (_, scope) = Scope::NAMES.into_iter().find(|(name, _)| *name == scope_name)?;
-    let (name, kind, value) = (words.next()?, words.next()?, words.next()?.parse::<f64>().ok()?);
+    let name = words.next()?;
+    let kind = words.next()?;
+    let value = words.next()?.parse::<f64>().ok()?;
     let bounds = if kind == "histogram" { words.next()? } else { "" };
     let labels: Vec<_> = shared.chain(words).map(|label| label.split_once('=')).collect::<Option<_>>()?;
     let family = |suffix: &str, bound: Option<&str>, shape| {

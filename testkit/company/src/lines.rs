@@ -69,14 +69,16 @@ impl Company {
     }
 
     fn line(&self, day: Day, number: usize, time_ns: i64) -> Line {
-        let (pod, container) = (number / CONTAINERS.len() % self.scale.pods, number % CONTAINERS.len());
+        let pod = number / CONTAINERS.len() % self.scale.pods;
+        let container = number % CONTAINERS.len();
         Line { time_ns, pod, day, container, random: self.random(&[day.age as u64, number as u64]) }
     }
 
     /// Requests in Loki's protobuf. All `lines` are of one day.
     pub(crate) fn line_pushes(&self, mut lines: impl Iterator<Item = Line>) -> impl Iterator<Item = Push> {
         std::iter::from_fn(move || {
-            let (mut streams, mut rows) = (BTreeMap::<_, (Labels, Vec<_>)>::new(), 0);
+            let mut streams = BTreeMap::<_, (Labels, Vec<_>)>::new();
+            let mut rows = 0;
             for line in lines.by_ref().take(LINES_PER_REQUEST) {
                 let new_stream = || (labels(&self.pod(line.day, line.pod), line.container), Vec::new());
                 let (_, texts) = streams.entry((line.pod, line.container)).or_insert_with(new_stream);
@@ -98,10 +100,12 @@ impl Company {
     }
 
     fn text(&self, line: &Line) -> String {
-        let (service, random) = (service_name(line.service()), line.random);
+        let service = service_name(line.service());
+        let random = line.random;
         let (method, path) = topology::route((random >> 8) as usize % self.scale.routes);
-        let (duration_ms, user, bytes) =
-            ((random >> 16) % 160, (random >> 24) % 50_000, (random >> 40) % 9000);
+        let duration_ms = (random >> 16) % 160;
+        let user = (random >> 24) % 50_000;
+        let bytes = (random >> 40) % 9000;
         match (line.container, line.exception()) {
             (0, Some((kind, message))) => format!(
                 r#"{{"level":"error","logger":"{service}","msg":"request failed","path":"{path}","user_id":"u{user}","stack_trace":"{}"}}"#,

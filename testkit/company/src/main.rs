@@ -78,7 +78,8 @@ impl Options {
 
 #[tokio::main(worker_threads = 1)]
 async fn main() -> Result<()> {
-    let (options, now_s) = (Options::parse(), Clock::System.now_ns() / SECOND_NS);
+    let options = Options::parse();
+    let now_s = Clock::System.now_ns() / SECOND_NS;
     let company = Company::new(options.scale()?, options.seed, now_s - now_s % MINUTE_S);
     let sender = Sender::new(&options.url, !options.present)?;
     println!(
@@ -92,7 +93,9 @@ async fn main() -> Result<()> {
         println!("{} rows were accepted", send_all(&sender, company.present(now_s)).await?);
         return Ok(());
     }
-    let (days, started, mut rows) = (company.days(), Instant::now(), 0);
+    let days = company.days();
+    let started = Instant::now();
+    let mut rows = 0;
     for (done, day) in (1..).zip(&days) {
         rows += send_all(&sender, company.history(*day)).await?;
         // A server that had lived through these days would have no block with rows of two of them.
@@ -108,7 +111,8 @@ async fn send_all(sender: &Sender, pushes: impl Iterator<Item = Push>) -> Result
         let sender = sender.clone();
         tokio::spawn(async move { sender.send(push).await })
     });
-    let (mut responses, mut rows) = (requests.buffered(CONCURRENT_REQUESTS), 0);
+    let mut responses = requests.buffered(CONCURRENT_REQUESTS);
+    let mut rows = 0;
     while let Some(response) = responses.next().await {
         rows += response??;
     }

@@ -57,7 +57,8 @@ impl Sender {
             let request = request.header("content-type", "application/x-protobuf");
             let request = request.header("x-trefoil-backfill", self.is_backfill.to_string());
             let response = request.body(body.to_vec()).send().await?;
-            let (status, text) = (response.status(), response.text().await?);
+            let status = response.status();
+            let text = response.text().await?;
             // OTLP reports rejected spans in the body of a success.
             if status.is_success() && text.is_empty() {
                 return Ok(());

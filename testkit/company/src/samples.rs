@@ -55,7 +55,8 @@ impl Company {
         });
         let timestamps: Vec<_> = times.into_iter().map(|time_s| (time_s, timestamp_field(time_s))).collect();
         std::iter::from_fn(move || {
-            let (mut message, mut rows) = (Vec::new(), 0);
+            let mut message = Vec::new();
+            let mut rows = 0;
             while message.len() < REQUEST_BYTES
                 && let Some((subject, family)) = series.next()
             {

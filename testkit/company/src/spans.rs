@@ -72,7 +72,8 @@ impl Company {
     /// Requests in OTLP's protobuf. All `traces` are of one day.
     pub(crate) fn span_pushes(&self, mut traces: impl Iterator<Item = Trace>) -> impl Iterator<Item = Push> {
         std::iter::from_fn(move || {
-            let (mut by_pod, mut rows) = (BTreeMap::<_, (Pod, Vec<u8>)>::new(), 0);
+            let mut by_pod = BTreeMap::<_, (Pod, Vec<u8>)>::new();
+            let mut rows = 0;
             for trace in traces.by_ref().take(TRACES_PER_REQUEST) {
                 for span in trace.spans() {
                     let replicas = (self.scale.pods - span.service).div_ceil(SERVICES);
@@ -98,7 +99,9 @@ impl Company {
 impl Trace {
     /// The root span, and a client and a server span for each call. The calls follow each other.
     fn spans(&self) -> Vec<Span> {
-        let (root, mut start_ns, mut spans) = (self.id as u64, self.time_ns + MS_NS, Vec::new());
+        let root = self.id as u64;
+        let mut start_ns = self.time_ns + MS_NS;
+        let mut spans = Vec::new();
         for callee in callees(self.service) {
             let id = mix(root ^ callee as u64);
             let duration_ns = (5 + id % 50) as i64 * MS_NS;

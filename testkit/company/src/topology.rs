@@ -82,7 +82,8 @@ pub fn connections() -> impl Iterator<Item = (usize, usize)> {
 /// The method and the path of a route.
 pub(crate) fn route(route: usize) -> (&'static str, String) {
     let method = ["GET", "POST"][route % 2];
-    let (resource, version) = (RESOURCES[route / 2 % RESOURCES.len()], 1 + route / 2 / RESOURCES.len());
+    let resource = RESOURCES[route / 2 % RESOURCES.len()];
+    let version = 1 + route / 2 / RESOURCES.len();
     (method, format!("/api/v{version}/{resource}"))
 }
 
@@ -98,7 +99,8 @@ impl Company {
     }
 
     pub(crate) fn pod(&self, day: Day, number: usize) -> Pod {
-        let (service, age) = (number % SERVICES, day.age as u64);
+        let service = number % SERVICES;
+        let age = day.age as u64;
         let replica_set =
             format!("{}-{:010x}", service_name(service), self.random(&[age, service as u64]) >> 24);
         let id = self.random(&[age, service as u64, number as u64]);

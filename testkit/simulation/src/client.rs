@@ -146,10 +146,13 @@ impl Client {
 
     /// Tries one node after the other, until one accepts or rejects `request` for good.
     pub async fn deliver(&mut self, request: &Request) -> Answer {
-        let (start, mut node, mut pause_ms) = (self.world.now(), self.any_node(), 500);
+        let start = self.world.now();
+        let mut node = self.any_node();
+        let mut pause_ms = 500;
         loop {
             let answer = self.send(node, request).await;
-            let (history, now) = (&self.world.history, self.world.now());
+            let history = &self.world.history;
+            let now = self.world.now();
             if !answer.status.is_server_error() || now >= RECOVERY_END {
                 return answer;
             }

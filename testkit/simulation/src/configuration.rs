@@ -69,8 +69,8 @@ pub fn runtime_file(settings: &Settings, keeps_less: bool) -> Value {
 pub fn stranger(history: &History, kind: Stranger, storage: Storage) -> Value {
     let settings = Settings { compaction_interval_s: 20, ..history.settings.clone() };
     let alone = History { nodes: Vec::new(), settings, ..history.clone() };
-    let (mut config, address) =
-        (server(&alone, NodeId::STRANGER, storage), address_of(Host::Node(NodeId::STRANGER)));
+    let mut config = server(&alone, NodeId::STRANGER, storage);
+    let address = address_of(Host::Node(NodeId::STRANGER));
     if kind != Stranger::SingleServer {
         config["common"]["instance_addr"] = json!(address);
         config["memberlist"]["join_members"] = json!([format!("{address}:7946")]);
@@ -82,7 +82,8 @@ pub fn stranger(history: &History, kind: Stranger, storage: Storage) -> Value {
 }
 
 pub fn server(history: &History, id: NodeId, storage: Storage) -> Value {
-    let (settings, node) = (&history.settings, history.node(id));
+    let settings = &history.settings;
+    let node = history.node(id);
     let mut config = json!({
         "auth_enabled": true,
         "server": {"http_listen_address": address_of(Host::Node(id)), "http_listen_port": HTTP_PORT},
@@ -127,7 +128,8 @@ pub fn server(history: &History, id: NodeId, storage: Storage) -> Value {
 }
 
 fn scrape_jobs() -> Value {
-    let (targets, interval) = ([format!("targets.localhost:{TARGETS_PORT}")], period(SCRAPE_INTERVAL_S));
+    let targets = [format!("targets.localhost:{TARGETS_PORT}")];
+    let interval = period(SCRAPE_INTERVAL_S);
     let exporter = |replica: Replica| {
         let name = replica.to_string();
         json!({"targets": targets, "labels": {"__metrics_path__": format!("/{name}"), "instance": name, "service": "Exporter", "replica": name}})

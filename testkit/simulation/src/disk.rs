@@ -114,12 +114,13 @@ impl Disk {
 
     fn image_of(&mut self, number: InodeNumber, luck: &mut Luck) -> io::Result<Image> {
         let inode = &self.inodes[&number];
-        let (path, metadata) =
-            (PathBuf::from(format!("/dev/fd/{}", inode.handle.as_raw_fd())), inode.handle.metadata()?);
+        let path = PathBuf::from(format!("/dev/fd/{}", inode.handle.as_raw_fd()));
+        let metadata = inode.handle.metadata()?;
         if !metadata.is_dir() {
             return Ok(Image::File(luck.bytes(&inode.synced.bytes, &fs::read(path)?), metadata.modified()?));
         }
-        let (synced, current) = (inode.synced.entries.clone(), self.list(&path)?);
+        let synced = inode.synced.entries.clone();
+        let current = self.list(&path)?;
         let mut entries = BTreeMap::new();
         for name in synced.keys().chain(current.keys()).collect::<BTreeSet<_>>() {
             if let Some(number) = luck.entry(synced.get(name).copied(), current.get(name).copied()) {

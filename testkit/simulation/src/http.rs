@@ -24,9 +24,11 @@ pub type Handler = Rc<dyn Fn(Host, Request<Bytes>) -> Response<Bytes>>;
 pub fn serve(world: &World, host: Host, handler: Handler) {
     let listener = move |client, _port, replies: Sink| {
         replies(Packet::Accept);
-        let ((sink, packets), handler) = (inbox(), handler.clone());
+        let (sink, packets) = inbox();
+        let handler = handler.clone();
         let service = hyper::service::service_fn(move |request: Request<Incoming>| {
-            let (handler, (head, body)) = (handler.clone(), request.into_parts());
+            let handler = handler.clone();
+            let (head, body) = request.into_parts();
             async move {
                 let request = Request::from_parts(head, body.collect().await?.to_bytes());
                 let response = handler(client, request);

@@ -49,7 +49,8 @@ struct Case<'a> {
 impl Case<'_> {
     /// Whether the incident whose resolution is missing has ended while the server restarted on a full disk.
     fn has_ended_during_restart_on_full_disk(&self) -> bool {
-        let (history, settings) = (self.history, &self.history.settings);
+        let history = self.history;
+        let settings = &self.history.settings;
         let incidents = self.violation.replica.into_iter().flat_map(|replica| history.incidents_of(replica));
         let Some(end) = incidents.map(|it| it.end).filter(|end| *end <= self.violation.time).max() else {
             return false;

@@ -157,7 +157,9 @@ impl Campaign {
 
     /// Returns the first failure of each history.
     fn run_seeds(&self) -> Result<Vec<(History, Violation)>> {
-        let (mut passed_count, mut expected_count, mut simulated_hours) = (0, 0, 0.0);
+        let mut passed_count = 0;
+        let mut expected_count = 0;
+        let mut simulated_hours = 0.0;
         let mut failures = Vec::new();
         self.run_side_by_side(self.seeds().map(History::generate), |history, outcome| {
             println!("seed {} trace {:016x}", history.seed, outcome.digest);
@@ -221,7 +223,8 @@ impl Campaign {
         histories: impl Iterator<Item = History> + Send,
         mut take: impl FnMut(History, Outcome) -> ControlFlow<()>,
     ) -> Result<()> {
-        let (histories, (sender, receiver)) = (Mutex::new(histories.enumerate()), mpsc::channel());
+        let histories = Mutex::new(histories.enumerate());
+        let (sender, receiver) = mpsc::channel();
         let next_history = || histories.lock().ok()?.next();
         let work = |job, sender: mpsc::Sender<_>| {
             while let Some((position, history)) = next_history() {
@@ -237,7 +240,8 @@ impl Campaign {
             for (job, sender) in vec![sender; job_count].into_iter().enumerate() {
                 scope.spawn(move || work(job, sender));
             }
-            let (mut early, mut next_position) = (BTreeMap::new(), 0);
+            let mut early = BTreeMap::new();
+            let mut next_position = 0;
             for (position, run) in receiver {
                 early.insert(position, run);
                 while let Some((history, outcome)) = early.remove(&next_position) {

@@ -46,7 +46,8 @@ pub fn connect(world: &Rc<World>, client: Host, server: Host, port: u16, to_clie
     let is_broken = Cell::new(false);
     let connection =
         Rc::new(Connection { world: world.clone(), client, server, latency, is_broken, to_client });
-    let ((send_request, requests), (send_reply, replies)) = (queue(), queue());
+    let (send_request, requests) = queue();
+    let (send_reply, replies) = queue();
     spawn_local(async move {
         let has_arrived = connection.travel(Direction::Request, Instant::now(), &mut random).await;
         let listener = connection.world.listeners.borrow().get(&server).cloned();
@@ -123,7 +124,8 @@ impl Connection {
 
     /// Waits until a packet arrives. Returns false if the connection breaks instead.
     async fn travel(&self, direction: Direction, sent_at: Instant, random: &mut fastrand::Rng) -> bool {
-        let (mut delay, mut is_reset) = (self.latency, false);
+        let mut delay = self.latency;
+        let mut is_reset = false;
         for fault in self.faults() {
             match fault {
                 LinkFault::Delay { ms } => delay += milliseconds(random.u32(..=ms)),

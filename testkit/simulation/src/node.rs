@@ -313,9 +313,11 @@ impl Node {
 
     /// Gives `process` the inputs of the current faults. Returns its clocks, and the latency of its syncs.
     fn apply_faults(&mut self, process: &Process) -> (Clocks, Duration) {
-        let (history, now) = (&self.world.history, self.world.now());
+        let history = &self.world.history;
+        let now = self.world.now();
         let mut ahead_ms = history.node(self.id).clock_ahead_ms;
-        let (mut free_bytes, mut sync_latency) = (DISK_BYTES, milliseconds(self.random.u32(1..10)));
+        let mut free_bytes = DISK_BYTES;
+        let mut sync_latency = milliseconds(self.random.u32(1..10));
         for (time, fault) in history.faults_of(self.id) {
             match fault {
                 NodeFault::Reload if self.last_turn < time.start && time.start <= now => {
@@ -332,9 +334,10 @@ impl Node {
             process.inbox.push(Input::FreeBytes(free_bytes));
         }
         (self.free_bytes, self.last_turn) = (free_bytes, now);
-        let (monotonic, slept) = (BOOT_TIME + self.booted_at.elapsed(), seconds(history.slept_s(now)));
-        let (true_time, error) =
-            (START_SINCE_UNIX_EPOCH + self.world.elapsed() + slept, milliseconds(ahead_ms.unsigned_abs()));
+        let monotonic = BOOT_TIME + self.booted_at.elapsed();
+        let slept = seconds(history.slept_s(now));
+        let true_time = START_SINCE_UNIX_EPOCH + self.world.elapsed() + slept;
+        let error = milliseconds(ahead_ms.unsigned_abs());
         let since_unix_epoch = if ahead_ms < 0 { true_time - error } else { true_time + error };
         (Clocks { monotonic, since_boot: monotonic + slept, since_unix_epoch }, sync_latency)
     }

@@ -22,7 +22,8 @@ fn remove_items<T>(
     while chunk_length > 0 {
         let mut start = 0;
         while start < list(history).len() {
-            let (mut candidate, end) = (history.clone(), list(history).len().min(start + chunk_length));
+            let mut candidate = history.clone();
+            let end = list(history).len().min(start + chunk_length);
             list(&mut candidate).drain(start..end);
             if fails(&candidate)? {
                 *history = candidate;

@@ -44,8 +44,9 @@ pub fn run(history: &History, programs: &Programs, is_verbose: bool) -> Result<O
 fn simulate(history: History, programs: &Programs, is_verbose: bool) -> Result<(Rc<World>, Second)> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build()?;
     LocalSet::new().block_on(&runtime, async {
-        let (world, snapshots, mut nodes) =
-            (World::new(history, is_verbose), Snapshots::default(), JoinSet::new());
+        let world = World::new(history, is_verbose);
+        let snapshots = Snapshots::default();
+        let mut nodes = JoinSet::new();
         spawn_local(bucket::run(world.clone()));
         spawn_local(announce_faults(world.clone()));
         for id in world.history.node_ids() {

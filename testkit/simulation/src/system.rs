@@ -13,7 +13,8 @@ pub fn prepare_thread(index: usize) -> Result<()> {
     let maximum = getrlimit(Resource::Nofile).maximum;
     setrlimit(Resource::Nofile, Rlimit { current: maximum, maximum })?;
     // Turns change hands much faster within one core, and if a woken thread does not preempt the one that is about to wait.
-    let (allowed, mut own) = (sched_getaffinity(None)?, CpuSet::new());
+    let allowed = sched_getaffinity(None)?;
+    let mut own = CpuSet::new();
     // Simulators that run side by side should not all begin at the first core.
     let index = index + std::process::id() as usize % CpuSet::MAX_CPU;
     own.set((0..CpuSet::MAX_CPU).filter(|core| allowed.is_set(*core)).cycle().nth(index).unwrap_or(0));

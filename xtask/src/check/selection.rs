@@ -186,7 +186,8 @@ fn changed_process_tests(changed: &str, project: &Project) -> Vec<String> {
     if !process_tests(project).any(|(module, _)| module == changed) {
         return vec![PROGRAM.to_owned()];
     }
-    let (mut modules, mut unvisited) = (BTreeSet::from([changed]), vec![changed]);
+    let mut modules = BTreeSet::from([changed]);
+    let mut unvisited = vec![changed];
     while let Some(used) = unvisited.pop() {
         for (module, code) in process_tests(project) {
             if uses_module(code, used) && modules.insert(module) {

@@ -38,7 +38,8 @@ impl CheckedCommits {
                 .ok_or_else(|| format!("--since={revision} names no revision with a common history"))?;
             return Ok(Base { commit, reason: format!("the merge base with {revision}"), is_checked: false });
         }
-        let (text, landed) = (fs::read_to_string(&self.file).unwrap_or_default(), self.landed());
+        let text = fs::read_to_string(&self.file).unwrap_or_default();
+        let landed = self.landed();
         let mut bases: BTreeMap<&str, &str> = text.lines().filter_map(|line| line.split_once(' ')).collect();
         bases.extend(landed.as_deref().map(|commit| (commit, commit)));
         let history = git::output(&self.checkout, &["rev-list", "--topo-order", "HEAD"])?;

@@ -27,7 +27,9 @@ pub fn run_tasks(tasks: Vec<Task>) -> Result<(), String> {
 
 /// Runs those of `tasks` that `records` lack, and records them as they pass.
 pub fn run_recorded(tasks: Vec<Task>, records: &Records) -> Result<(), String> {
-    let (mut run, inputs, mut waiting) = (Run::create(Some(records))?, Inputs::read()?, Vec::new());
+    let mut run = Run::create(Some(records))?;
+    let inputs = Inputs::read()?;
+    let mut waiting = Vec::new();
     for task in tasks {
         let record = task.subject(&inputs).map(|subject| records.open(&subject)).transpose()?;
         if record.as_ref().is_some_and(|record| record.contains(PASSED)) {
@@ -66,7 +68,9 @@ impl<'a> Run<'a> {
     fn execute(&mut self, tasks: &[Task]) -> Result<(), String> {
         println!("The logs of running steps are in {}.", self.folder.display());
         let mut scheduler = Scheduler::new(tasks.iter().map(|task| task.step));
-        let (report, mut jobs, mut last_progress) = (&mut self.report, Vec::new(), Instant::now());
+        let report = &mut self.report;
+        let mut jobs = Vec::new();
+        let mut last_progress = Instant::now();
         loop {
             while let Some(index) = scheduler.start_next() {
                 println!("== {} {} starts", report.clock(), tasks[index].step.name);

@@ -31,7 +31,9 @@ pub struct Job {
 impl Job {
     /// Starts `task`, with its files in `folder`. Rust tests that have passed with the same inputs in `records` are not repeated.
     pub fn start(task: &Task, folder: &Path, records: Option<&Records>) -> Result<Self, String> {
-        let (step, stem, program) = (task.step, folder.join(task.step.name), folder.join("trefoil"));
+        let step = task.step;
+        let stem = folder.join(task.step.name);
+        let program = folder.join("trefoil");
         let failed = |error: std::io::Error| format!("the step {} cannot be started: {error}", step.name);
         let log = File::create(stem.with_extension("log")).map_err(failed)?;
         let niceness = if let Kind::Compile { niceness } = step.kind { niceness } else { 0 };

@@ -108,7 +108,9 @@ impl Report {
 
     /// Records and announces the end of a step.
     pub fn add(&mut self, result: StepResult) {
-        let (clock, name, outcome) = (self.clock(), result.step.name, result.outcome.text());
+        let clock = self.clock();
+        let name = result.step.name;
+        let outcome = result.outcome.text();
         match result.outcome {
             Outcome::Skipped => {
                 println!("== {clock} {name} {outcome}: it needs {}", result.step.needs.join(", "));

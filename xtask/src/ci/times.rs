@@ -19,7 +19,9 @@ pub fn parse(text: &str) -> Vec<Timing> {
         let mut fields = line.split('\t');
         // The shell writes numbers by the locale.
         let mut seconds = || fields.next()?.replace(',', ".").parse::<f64>().ok();
-        let (wall_seconds, user, system) = (seconds()?, seconds(), seconds());
+        let wall_seconds = seconds()?;
+        let user = seconds();
+        let system = seconds();
         Some(Timing {
             name: fields.next().unwrap_or_default().to_owned(),
             package: fields.next().unwrap_or_default().into(),

@@ -211,7 +211,8 @@ fn add_files(folder: &Path, paths: &mut Vec<PathBuf>) {
 fn page(mut golden: &[u8]) -> Option<Vec<u8>> {
     let mut out = Vec::new();
     for _ in 0..2 {
-        let (mut length, mut shift) = (0, 0);
+        let mut length = 0;
+        let mut shift = 0;
         loop {
             let (byte, rest) = golden.split_first()?;
             golden = rest;
@@ -230,7 +231,8 @@ fn page(mut golden: &[u8]) -> Option<Vec<u8>> {
 
 /// Payloads of the records of a write-ahead log.
 fn records(segment: &[u8]) -> Vec<Vec<u8>> {
-    let (mut rest, mut out) = (segment.get(SEGMENT_HEADER_BYTES..).unwrap_or_default(), Vec::new());
+    let mut rest = segment.get(SEGMENT_HEADER_BYTES..).unwrap_or_default();
+    let mut out = Vec::new();
     while let Some((header, payloads)) = rest.split_first_chunk::<RECORD_HEADER_BYTES>() {
         let length = u32::from_le_bytes([header[24], header[25], header[26], header[27]]) as usize;
         let Some((payload, next)) = payloads.split_at_checked(length) else { break };
@@ -261,7 +263,8 @@ fn yaml_examples(page: &str) -> Vec<Vec<u8>> {
 
 /// Texts between quotes in Rust code.
 fn string_literals(code: &[u8]) -> Vec<Vec<u8>> {
-    let (mut rest, mut out) = (code, Vec::new());
+    let mut rest = code;
+    let mut out = Vec::new();
     while let Some((first, tail)) = rest.split_first() {
         let hashes = tail.iter().take_while(|byte| **byte == b'#').count();
         rest = match first {

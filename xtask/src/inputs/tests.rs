@@ -33,7 +33,8 @@ fn dependants(changed: &str) -> String {
         let source = |(path, text): &(&str, &str)| Source { path: path.into(), text: (*text).to_owned() };
         Inputs::new(packages, hashes, &Vec::from_iter(FILES.iter().map(source)))
     };
-    let (before, after) = (inputs(""), inputs(changed));
+    let before = inputs("");
+    let after = inputs(changed);
     let changed =
         before.packages.iter().filter(|package| before.of_tests(package) != after.of_tests(package));
     Vec::from_iter(changed.map(|package| package.name.as_str())).join(" ")
@@ -59,7 +60,8 @@ fn tests_depend_on_the_files_that_they_name() {
 #[test]
 #[ignore = "needs git"]
 fn every_file_that_the_compiler_reads_for_a_package_is_an_input() {
-    let (inputs, root) = (Inputs::read().unwrap(), source::root().canonicalize().unwrap());
+    let inputs = Inputs::read().unwrap();
+    let root = source::root().canonicalize().unwrap();
     let listed: BTreeMap<&str, String> =
         inputs.packages.iter().map(|package| (package.name.as_str(), inputs.of_tests(package))).collect();
     // Cargo writes each program and its list of files to `build/PACKAGE/HASH/out`.

@@ -35,7 +35,8 @@ fn the_targets_of_each_package_are_those_that_cargo_tests() {
     let tested: Vec<&str> = targets
         .filter(|target| target.contains(r#""test":true"#) && !target.contains("required-features"))
         .collect();
-    let (packages, root) = (packages::all(), format!("{}/", source::root().display()));
+    let packages = packages::all();
+    let root = format!("{}/", source::root().display());
     let mut expected = BTreeSet::new();
     for target in tested {
         let field =
@@ -60,7 +61,8 @@ fn the_program_asks_for_every_feature_that_the_workspace_uses() {
         let tree = cargo(&["tree", packages, "--prefix=none", "--format={p} {f}"]);
         tree.lines().map(|line| line.trim_end_matches(" (*)").to_owned()).collect()
     };
-    let (of_program, of_workspace) = (libraries("--package=trefoil"), libraries("--workspace"));
+    let of_program = libraries("--package=trefoil");
+    let of_workspace = libraries("--workspace");
     let different: Vec<&String> = of_program.difference(&of_workspace).collect();
     assert!(
         different.is_empty(),

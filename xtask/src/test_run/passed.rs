@@ -13,7 +13,8 @@ pub struct PassedTests(BTreeMap<String, Record>);
 impl PassedTests {
     pub fn of_environment() -> Result<Self, String> {
         let Some(records) = Records::of_environment() else { return Ok(Self::default()) };
-        let (inputs, mut passed) = (Inputs::read()?, Self::default());
+        let inputs = Inputs::read()?;
+        let mut passed = Self::default();
         for package in &inputs.packages {
             let subject = format!("tests of {}\n{}", package.name, inputs.of_tests(package));
             passed.0.insert(package.name.clone(), records.open(&subject)?);

@@ -138,7 +138,8 @@ impl fmt::Display for Test {
 }
 
 fn run_with_timeout(command: &mut Command, log: &Path, timeout: Duration) -> io::Result<ExitStatus> {
-    let (log, started) = (File::create(log)?, Instant::now());
+    let log = File::create(log)?;
+    let started = Instant::now();
     // The test stays in this process group, so that Ctrl-C ends it and its servers.
     let mut child = ChildGuard::spawn(command.stdin(Stdio::null()).stdout(log.try_clone()?).stderr(log))?;
     while started.elapsed() < timeout {

@@ -14,12 +14,14 @@ const SERVER_SLOTS_PER_CORE: usize = 2;
 pub fn run(tests: &[Test], summary: &mut Summary, mut on_pass: impl FnMut(&Test)) {
     let mut waiting: Vec<(Load, &Test)> = tests.iter().map(|test| (Load::of(test), test)).collect();
     waiting.sort_by_key(|(load, _)| *load);
-    let (mut running, cores): (Vec<(Load, &Test)>, _) = (Vec::new(), command::cores());
+    let mut running: Vec<(Load, &Test)> = Vec::new();
+    let cores = command::cores();
     let (sender, results) = mpsc::channel();
     std::thread::scope(|scope| {
         loop {
             while let Some(index) = next_to_start(&waiting, &running, cores) {
-                let ((load, test), sender) = (waiting.remove(index), sender.clone());
+                let (load, test) = waiting.remove(index);
+                let sender = sender.clone();
                 let log = std::env::temp_dir().join(format!(
                     "trefoil-test-{}-{}.log",
                     std::process::id(),
@@ -63,7 +65,8 @@ mod tests {
             let loads = [Load::TwoCores, Load::Core, Load::BusyServer, Load::Server, Load::Unit];
             let mut waiting: Vec<_> = loads.iter().flat_map(|load| [(*load, ()); 40]).collect();
             waiting.extend([(Load::Unit, ()); 500]);
-            let (mut running, mut most_tests) = (Vec::new(), 0);
+            let mut running = Vec::new();
+            let mut most_tests = 0;
             while !waiting.is_empty() {
                 while let Some(index) = next_to_start(&waiting, &running, cores) {
                     running.push(waiting.remove(index));

@@ -53,10 +53,12 @@ impl Summary {
             return;
         }
         self.shown = Instant::now();
-        let (failed, total, seconds) = (self.failed.len(), self.total, self.started.elapsed().as_secs());
+        let failed = self.failed.len();
+        let total = self.total;
+        let seconds = self.started.elapsed().as_secs();
         let done = self.passed + failed;
-        let (bar, clock) =
-            ("=".repeat(done * BAR_COLUMNS / total), format!("{:02}:{:02}", seconds / 60, seconds % 60));
+        let bar = "=".repeat(done * BAR_COLUMNS / total);
+        let clock = format!("{:02}:{:02}", seconds / 60, seconds % 60);
         let line = format!("{clock} [{bar:BAR_COLUMNS$}] {done}/{total}, {failed} failed: {oldest}");
         if is_terminal {
             print!("{CLEAR_LINE}{line:.LINE_COLUMNS$}");

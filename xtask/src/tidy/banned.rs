@@ -68,7 +68,8 @@ pub fn check(sources: &[Source]) -> Vec<String> {
 /// Whether `line` names a `Result` whose last argument is `String`.
 fn has_string_error(line: &str) -> bool {
     line.match_indices("Result<").any(|(at, start)| {
-        let (arguments, mut depth) = (&line[at + start.len()..], 1);
+        let arguments = &line[at + start.len()..];
+        let mut depth = 1;
         let end = arguments.find(|c| {
             depth += i32::from(c == '<') - i32::from(c == '>');
             depth == 0

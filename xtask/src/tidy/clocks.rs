@@ -88,7 +88,8 @@ pub fn check(sources: &[Source]) -> Vec<String> {
 
 impl Rule {
     fn check(&self, sources: &[Source]) -> Vec<String> {
-        let (mut findings, mut unused) = (Vec::new(), self.exempt.to_vec());
+        let mut findings = Vec::new();
+        let mut unused = self.exempt.to_vec();
         for source in sources.iter().filter(|source| !source.is_test()) {
             let Some(path) = source.path.to_str().and_then(|path| path.strip_prefix("crates/")) else {
                 continue;

@@ -59,7 +59,8 @@ pub fn check(root: &Path) -> Vec<String> {
     let strangers = entries(&root.join("crates")).into_iter().filter(|name| !LAYERS.contains(&name.as_str()));
     let mut findings: Vec<String> =
         strangers.map(|name| format!("crates/{name}: move it into the folder of a layer")).collect();
-    let (crates, page) = (crates(root), fs::read_to_string(root.join(CRATES_PAGE)).unwrap_or_default());
+    let crates = crates(root);
+    let page = fs::read_to_string(root.join(CRATES_PAGE)).unwrap_or_default();
     for Crate { name, folder, layer } in &crates {
         let Some(allowed) = allowed_imports(&page, name) else {
             findings.push(format!("{CRATES_PAGE}: add a row for the crate `{name}`"));

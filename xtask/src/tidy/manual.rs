@@ -23,7 +23,8 @@ pub fn check(pages: &[Source]) -> Vec<String> {
 /// Returns the index that must list `page`, and the link with which it does.
 fn find_index(page: &Path) -> Option<(PathBuf, &Path)> {
     INDEXED_FOLDERS.into_iter().find_map(|folder| {
-        let (index, name) = (Path::new(folder).join("README.md"), page.strip_prefix(folder).ok()?);
+        let index = Path::new(folder).join("README.md");
+        let name = page.strip_prefix(folder).ok()?;
         (index != page).then_some((index, name))
     })
 }

@@ -29,7 +29,8 @@ pub fn check(sources: &[Source]) -> Vec<String> {
 }
 
 fn conditions(source: &Source) -> Vec<String> {
-    let (path, text) = (source.path.to_string_lossy(), &source.text);
+    let path = source.path.to_string_lossy();
+    let text = &source.text;
     if CHECKED_FOR_BOTH.iter().any(|start| path.starts_with(start)) {
         return Vec::new();
     }
@@ -51,7 +52,8 @@ fn conditions(source: &Source) -> Vec<String> {
 }
 
 fn kernel_paths(sources: &[Source], exempt: &[&str]) -> Vec<String> {
-    let (mut findings, mut unused) = (Vec::new(), exempt.to_vec());
+    let mut findings = Vec::new();
+    let mut unused = exempt.to_vec();
     for source in sources.iter().filter(|source| source.path.starts_with("crates") && !source.is_test()) {
         let path = source.path.to_string_lossy();
         for (number, _) in

@@ -53,7 +53,8 @@ fn is_name_char(c: char) -> bool {
 /// The code before and after each path such as `model::Signal::Line`.
 fn variants(code: &str) -> impl Iterator<Item = (&str, &str)> {
     code.match_indices("Signal::").filter_map(|(at, prefix)| {
-        let (before, rest) = (&code[..at], &code[at + prefix.len()..]);
+        let before = &code[..at];
+        let rest = &code[at + prefix.len()..];
         let after = VARIANTS.iter().find_map(|variant| rest.strip_prefix(variant))?;
         let is_whole_name = !before.ends_with(is_name_char) && !after.starts_with(is_name_char);
         is_whole_name.then(|| (before.trim_end_matches(|c| is_name_char(c) || c == ':'), after))
@@ -66,7 +67,8 @@ fn is_compared(before: &str, after: &str) -> bool {
     let after = [".name()", ".tag()"].iter().find_map(|call| after.strip_prefix(call)).unwrap_or(after);
     let (before, after) =
         before.strip_suffix("Some(").zip(after.strip_prefix(')')).unwrap_or((before, after));
-    let (before, after) = (before.trim_end(), after.trim_start());
+    let before = before.trim_end();
+    let after = after.trim_start();
     !after.starts_with('.')
         && ["==", "!="].iter().any(|operator| before.ends_with(operator) || after.starts_with(operator))
 }
@@ -74,7 +76,8 @@ fn is_compared(before: &str, after: &str) -> bool {
 /// Whether `before` ends inside a `matches!`, behind its first argument.
 fn is_in_matches_pattern(before: &str) -> bool {
     let Some((_, arguments)) = before.rsplit_once("matches!(") else { return false };
-    let (mut depth, mut is_in_pattern) = (1, false);
+    let mut depth = 1;
+    let mut is_in_pattern = false;
     for c in arguments.chars() {
         depth += i32::from("([{".contains(c)) - i32::from(")]}".contains(c));
         if depth == 0 {

@@ -34,7 +34,8 @@ pub fn check(sources: &[Source]) -> Vec<String> {
     let is_product =
         |source: &&Source| !source.is_test() && !source.path.to_string_lossy().ends_with("_tests.rs");
     for source in sources.iter().filter(is_product) {
-        let (path, text) = (source.path.to_string_lossy(), source.product_text());
+        let path = source.path.to_string_lossy();
+        let text = source.product_text();
         let is_in = |starts: &[&str]| starts.iter().any(|start| path.starts_with(start));
         if is_in(&FEATURE_LAYERS) {
             findings.extend(maps_without_kind(text, &kinds).into_iter().map(|number| {
@@ -88,7 +89,9 @@ fn maps_without_kind(text: &str, kinds: &[&str]) -> Vec<usize> {
 }
 
 fn declarations(text: &str) -> Vec<Declaration<'_>> {
-    let (mut found, mut comment, mut owner) = (Vec::new(), String::new(), None);
+    let mut found = Vec::new();
+    let mut comment = String::new();
+    let mut owner = None;
     let mut lines = (1..).zip(text.lines().map(str::trim));
     while let Some((line_number, line)) = lines.next() {
         if line.starts_with("//") || line.starts_with("#[") {

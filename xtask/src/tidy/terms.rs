@@ -38,7 +38,8 @@ pub fn check(sources: &[Source]) -> Vec<String> {
 fn has_term(text: &str, term: &str) -> bool {
     let joins = |c: char| c.is_alphanumeric() || "_-/#=".contains(c);
     text.match_indices(term).any(|(at, _)| {
-        let (before, after) = (&text[..at], &text[at + term.len()..]);
+        let before = &text[..at];
+        let after = &text[at + term.len()..];
         let after = after.strip_prefix('.').unwrap_or(after);
         !before.ends_with(joins) && !before.ends_with('.') && !after.starts_with(joins)
     })

@@ -56,7 +56,8 @@ mod tests {
 
     #[test]
     fn a_test_is_reported_only_if_its_own_switch_is_off() {
-        let (unit_test, doc_test) = ("#[test]\nfn a() {}", "/// ```\n/// a();\n/// ```");
+        let unit_test = "#[test]\nfn a() {}";
+        let doc_test = "/// ```\n/// a();\n/// ```";
         for (manifest, text, count) in [
             ("[lib]\ntest = false", unit_test, 1),
             ("[lib]\ntest = false", "    #[tokio::test(start_paused = true)]", 1),

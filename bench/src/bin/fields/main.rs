@@ -56,7 +56,8 @@ fn main() -> Result<(), Box<dyn Error>> {
         if short_answer != whole_answer {
             return Err(format!("answers to {query} differ").into());
         }
-        let (ratio, bytes_percent) = (whole_ms / short_ms, 100.0 * short_bytes as f64 / whole_bytes as f64);
+        let ratio = whole_ms / short_ms;
+        let bytes_percent = 100.0 * short_bytes as f64 / whole_bytes as f64;
         println!("{whole_ms:8.1} {short_ms:8.1} {ratio:6.1} {bytes_percent:8.1}  {query}");
     }
     Ok(())

@@ -59,12 +59,14 @@ fn dashboard(signal: Signal, day: Period) -> [Request; PANELS as usize] {
 }
 
 pub async fn run(options: &Options) -> Result<()> {
-    let (bucket, now_ns) = (tempfile::tempdir()?, base::Clock::System.now_ns());
+    let bucket = tempfile::tempdir()?;
+    let now_ns = base::Clock::System.now_ns();
     let deployment = Deployment::start(&options.server, bucket.path()).await?;
     let lines = corpus::generate((2 << 20) * options.percent, 1000);
     let scrapes = scrapes::Scrapes::new(options.percent.div_ceil(12), 24 * 60);
     let traces = shop::Traces::between(now_ns - DAY_NS, now_ns, 250 * options.percent, 1);
-    let (line_bodies, spans): (Vec<_>, _) = (pushes::bodies(&lines).collect(), traces.counts.spans);
+    let line_bodies: Vec<_> = pushes::bodies(&lines).collect();
+    let spans = traces.counts.spans;
     let mut bodies: [(Signal, usize, Bodies<'_>); 3] = [
         (Signal::Line, line_bodies.len(), Box::new(line_bodies.into_iter())),
         (Signal::Sample, 4 * 24 * 60 * scrapes.requests_per_scrape(), Box::new(scrapes.bodies())),
@@ -109,10 +111,11 @@ pub async fn run(options: &Options) -> Result<()> {
         ("Mimir", mimir(scrapes.sample_count() as u64)),
         ("Tempo", tempo(spans as u64)),
     ];
-    let (mut our_sum, mut their_sum) = (print("no signal", &bills.remove("").unwrap_or_default()), [0.0; 3]);
+    let mut our_sum = print("no signal", &bills.remove("").unwrap_or_default());
+    let mut their_sum = [0.0; 3];
     for (signal, (peer, theirs)) in [Signal::Line, Signal::Sample, Signal::Span].into_iter().zip(peers) {
-        let (ours, theirs) =
-            (print(signal.name(), &bills.remove(signal.name()).unwrap_or_default()), print(peer, &theirs));
+        let ours = print(signal.name(), &bills.remove(signal.name()).unwrap_or_default());
+        let theirs = print(peer, &theirs);
         print_shares(peer, ours, theirs);
         our_sum = std::array::from_fn(|at| our_sum[at] + ours[at]);
         their_sum = std::array::from_fn(|at| their_sum[at] + theirs[at]);
@@ -135,7 +138,8 @@ fn print(name: &str, bill: &Bill) -> [f64; 3] {
     let mut sum = Traffic::default();
     bill.iter().for_each(|traffic| sum += *traffic);
     for (phase, traffic) in PHASES.iter().zip(bill).chain([(&"all", &sum)]) {
-        let (name, mb) = (format!("{name}, {phase}"), traffic.bytes as f64 / 1e6);
+        let name = format!("{name}, {phase}");
+        let mb = traffic.bytes as f64 / 1e6;
         println!("  {name:<28}{:>16}{:>12}{mb:>12.1}{:>12.3}", traffic.writes, traffic.reads, cents(traffic));
     }
     [(sum.writes + sum.reads) as f64, sum.bytes as f64, cents(&sum)]
@@ -149,7 +153,8 @@ fn traffic(writes: u64, reads: u64, bytes: u64) -> Traffic {
 /// once. Dashboards read each chunk once, as with a cache that loses nothing. Queriers list the index every five minutes, and the
 /// compactor every ten.
 fn loki(lines: &Corpus) -> Result<Bill> {
-    let (mut chunks, mut bytes) = (0, 0);
+    let mut chunks = 0;
+    let mut bytes = 0;
     for stream in &lines.streams {
         for text in stream.text().chunks(stream.raw_bytes().div_ceil(FLUSHES as usize)) {
             let mut size = 0;
@@ -187,7 +192,8 @@ fn mimir(samples: u64) -> Bill {
 /// `cargo x bench --traces`. Each panel reads the footer and one column of each block so far. Every five
 /// minutes tenants and blocks are listed, and their index is put and read.
 fn tempo(spans: u64) -> Bill {
-    let (bytes, blocks_asked) = (spans * 79, (1..=FLUSHES).map(|flush| 2 * flush).sum::<u64>());
+    let bytes = spans * 79;
+    let blocks_asked = (1..=FLUSHES).map(|flush| 2 * flush).sum::<u64>();
     [
         traffic(4 * 48, 0, bytes),
         traffic(4 * 24, 2 * 4 * 48, 2 * bytes),

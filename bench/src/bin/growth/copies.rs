@@ -67,9 +67,11 @@ impl Day {
         let rare_word = corpus::generate(0, 0).needles.rare;
         let mut day = Self { signal, blocks: Vec::new(), end_ns: 0, rare_word };
         for meta in catalogue.state().all_blocks() {
-            let (object, request) = (bucket.get(&meta.name).await?, ScanRequest::all());
+            let object = bucket.get(&meta.name).await?;
+            let request = ScanRequest::all();
             let at = |range: &std::ops::Range<u64>| object.slice(range.start as usize..range.end as usize);
-            let (block, mut runs) = (Block::open((**meta).clone(), &at(&meta.tail_range()))?, Vec::new());
+            let block = Block::open((**meta).clone(), &at(&meta.tail_range()))?;
+            let mut runs = Vec::new();
             for page in block.plan(&block.matching_streams(&[], TimeRange::ALL)?, &request).pages {
                 let parts: Vec<_> = page.parts.iter().map(at).collect();
                 for (ordinal, rows) in block.scan_page(&page, &parts, &request, &ScanStats::default())? {
@@ -96,8 +98,8 @@ impl Day {
         std::fs::create_dir_all(copies)?;
         for day in 0..days {
             for (number, runs) in self.blocks.iter().enumerate() {
-                let (file, name_file) =
-                    (copies.join(format!("{day}-{number}")), copies.join(format!("{day}-{number}.name")));
+                let file = copies.join(format!("{day}-{number}"));
+                let name_file = copies.join(format!("{day}-{number}.name"));
                 if !name_file.exists() {
                     let (meta, bytes) = self.encode(runs, day)?;
                     std::fs::write(&file, bytes)?;
@@ -114,7 +116,8 @@ impl Day {
     }
 
     fn encode(&self, runs: &Runs, day: usize) -> Result<(block::BlockMeta, bytes::Bytes)> {
-        let (mut streams, mut body) = (Vec::new(), Vec::new());
+        let mut streams = Vec::new();
+        let mut body = Vec::new();
         let rare_word = memchr::memmem::Finder::new(&self.rare_word);
         for runs in runs.chunk_by(|one, other| Arc::ptr_eq(&one.0, &other.0)) {
             let mut rows = RowColumnsBuilder::default();

@@ -55,7 +55,8 @@ impl Deployment {
     pub async fn restart(&mut self) -> Result<Cost> {
         self.server.kill()?;
         std::fs::remove_dir_all(self.server.data())?;
-        let (before, began) = (self.traffic(), Instant::now());
+        let before = self.traffic();
+        let began = Instant::now();
         self.server.start_again().await?;
         // Work that follows belongs to the start, not to the first query.
         tokio::time::sleep(Duration::from_millis(100)).await;
@@ -90,12 +91,15 @@ impl Deployment {
 
     /// Wall time and traffic, without CPU time.
     fn cost_since(&self, before: (u64, u64), began: Instant) -> Cost {
-        let (wall_ms, after) = (began.elapsed().as_secs_f64() * 1e3, self.traffic());
+        let wall_ms = began.elapsed().as_secs_f64() * 1e3;
+        let after = self.traffic();
         Cost { cpu_ms: 0.0, wall_ms, requests: after.0 - before.0, bytes: after.1 - before.1 }
     }
 
     async fn measure<T>(&self, work: impl Future<Output = Result<T>>) -> Result<(T, Cost)> {
-        let (before, usage, began) = (self.traffic(), self.usage()?, Instant::now());
+        let before = self.traffic();
+        let usage = self.usage()?;
+        let began = Instant::now();
         let done = work.await?;
         let cost = self.cost_since(before, began);
         Ok((done, Cost { cpu_ms: self.usage()?.cpu_since(&usage) * 1e3, ..cost }))

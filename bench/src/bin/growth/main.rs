@@ -45,7 +45,8 @@ struct Options {
 
 fn options() -> Result<Options> {
     let server = bench::built_server()?;
-    let (signals, days) = (Signal::ALL.to_vec(), vec![1, 10, 100]);
+    let signals = Signal::ALL.to_vec();
+    let days = vec![1, 10, 100];
     let mut options = Options { bill: false, scale: false, signals, percent: 100, days, data: None, server };
     let mut args = std::env::args().skip(1);
     while let Some(arg) = args.next() {

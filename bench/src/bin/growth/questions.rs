@@ -91,7 +91,8 @@ fn ids<'d>(day: &'d Day, digits: impl Fn(RowRef<'d>) -> Option<&'d [u8]>) -> Vec
 
 /// The queries for `days` copies of `day`.
 pub fn all(signal: Signal, day: &Day, days: usize) -> Vec<Question> {
-    let (all, last) = (Period::until(day.end_ns, days as i64 * DAY_NS), Period::until(day.end_ns, DAY_NS));
+    let all = Period::until(day.end_ns, days as i64 * DAY_NS);
+    let last = Period::until(day.end_ns, DAY_NS);
     match signal {
         Signal::Line => of_lines(day, days, all, last),
         Signal::Sample => of_samples(day, days, all),
@@ -142,7 +143,8 @@ fn of_samples(day: &Day, days: usize, all: Period) -> Vec<Question> {
     let up = |target: usize, day| {
         format!("up{{instance=\"{}\"}}", name_of_day(&format!("10.0.0.{target}:9100"), day))
     };
-    let (targets, recent) = (Vec::from_iter(0..5), Period::until(day.end_ns, 1800 * SECOND_NS));
+    let targets = Vec::from_iter(0..5);
+    let recent = Period::until(day.end_ns, 1800 * SECOND_NS);
     vec![
         each("a series that came and went", &targets, days, |target, day| {
             all.request("api/v1/series", ("match[]", &up(target, day)), "/data").exactly(1)

@@ -66,7 +66,8 @@ async fn bench_catalogue(
         let search = Period::until(old_ns, length_ns).search("{ span.request.id = \"0123456789abcdef\" }");
         let search = Request { results: 0..=0, ..search };
         deployment.restart().await?;
-        let (first, again) = (deployment.ask(&search).await?, deployment.ask(&search).await?);
+        let first = deployment.ask(&search).await?;
+        let again = deployment.ask(&search).await?;
         println!(
             "  an id in an old {name}: {:.1} CPU ms, {} requests, {:.1} MB; again: {:.1} CPU ms; memory: {:.0} MB",
             first.cpu_ms,
@@ -77,10 +78,12 @@ async fn bench_catalogue(
         );
     }
     let Cost { cpu_ms, requests, bytes, .. } = deployment.restart().await?;
-    let (mb, memory_mb) = (bytes as f64 / 1e6, deployment.usage()?.memory_mb);
+    let mb = bytes as f64 / 1e6;
+    let memory_mb = deployment.usage()?.memory_mb;
     println!("  start: {cpu_ms:.0} CPU ms, {requests} requests, {mb:.1} MB read; memory: {memory_mb:.0} MB");
     let search = Period::until(day.end_ns, HOUR_NS).search("{ status = error }");
-    let (first, again) = (deployment.ask(&search).await?, deployment.ask(&search).await?);
+    let first = deployment.ask(&search).await?;
+    let again = deployment.ask(&search).await?;
     println!(
         "  errors of the last hour: {:.1} CPU ms, {} requests; again: {:.1} CPU ms",
         first.cpu_ms, first.requests, again.cpu_ms
@@ -120,7 +123,8 @@ fn open_catalogue(folder: &Path, maintains: bool) -> Result<Catalogue> {
 
 /// Measures the catalogue alone, without key indexes: a process that has just started lists the blocks in `range`.
 async fn bench_old_blocks(folder: &Path, name: &str, range: TimeRange) -> Result<()> {
-    let (catalogue, mut blocks) = (open_catalogue(folder, false)?, 0);
+    let catalogue = open_catalogue(folder, false)?;
+    let mut blocks = 0;
     catalogue.open_recent().await?;
     let cpu_ms = own_cpu_ms(async {
         blocks = catalogue.state_of(&Tenant::single(), range).await?.block_count();
@@ -138,8 +142,9 @@ fn count_snapshots(folder: &Path) -> Result<usize> {
 
 /// Commits a change of the day of `block` until at least two snapshots are written.
 async fn bench_commits(catalogue: &Catalogue, folder: &Path, block: BlockMeta) -> Result<()> {
-    let (change, mut commits_ms, mut snapshots_ms) =
-        (Change { added: vec![block], ..Change::default() }, Vec::new(), Vec::new());
+    let change = Change { added: vec![block], ..Change::default() };
+    let mut commits_ms = Vec::new();
+    let mut snapshots_ms = Vec::new();
     let before = count_snapshots(folder)?;
     // A start finds half as many entries behind the outline as there can be.
     let last = catalogue.state().sequence.next_multiple_of(OUTLINE_ENTRIES) + OUTLINE_ENTRIES * 5 / 2;
@@ -161,15 +166,20 @@ async fn bench_commits(catalogue: &Catalogue, folder: &Path, block: BlockMeta) -
 
 /// Adds `count` blocks in `range` to the catalogue and to a key index.
 async fn add_blocks(folder: &Path, count: usize, range: TimeRange) -> Result<()> {
-    let (bucket, mut random) = (store::folder_bucket(folder)?, StdRng::seed_from_u64(1));
+    let bucket = store::folder_bucket(folder)?;
+    let mut random = StdRng::seed_from_u64(1);
     let catalogue = open_catalogue(folder, true)?;
     catalogue.refresh().await?;
-    let (state, tenant) = (catalogue.state(), Tenant::single());
+    let state = catalogue.state();
+    let tenant = Tenant::single();
     let Some(real) = state.all_blocks().next() else { anyhow::bail!("the catalogue has no block") };
-    let (mut added, mut indexed, mut entries) = (Vec::new(), Vec::new(), Vec::new());
+    let mut added = Vec::new();
+    let mut indexed = Vec::new();
+    let mut entries = Vec::new();
     for number in 0..count {
         let max_ns = range.end_ns - range.length_ns() / count as i64 * (count - number) as i64;
-        let (min_ns, hash) = (max_ns - HOUR_NS, random.random::<u128>());
+        let min_ns = max_ns - HOUR_NS;
+        let hash = random.random::<u128>();
         let name = format!("{tenant}/traces/{}/{hash:032x}.block", &model::time::rfc3339(min_ns)[..10]);
         indexed.push(IndexedBlock { name: name.as_str().into(), min_ns, max_ns, missing_classes: 0 });
         added.push(BlockMeta { name, min_ns, max_ns, ..(**real).clone() });
@@ -203,7 +213,8 @@ fn node_name(at: usize) -> Arc<str> {
 fn bench_ring(nodes: usize) {
     let began = Instant::now();
     let ring = Ring::new((0..nodes).map(node_name));
-    let (took_ms, larger) = (began.elapsed().as_secs_f64() * 1e3, Ring::new((0..=nodes).map(node_name)));
+    let took_ms = began.elapsed().as_secs_f64() * 1e3;
+    let larger = Ring::new((0..=nodes).map(node_name));
     let fullest = ring.names().iter().map(|name| ring.tokens_of(name).len()).max().unwrap_or(0);
     let moved = (0..TOKENS as u16).filter(|token| ring.owner(*token) != larger.owner(*token)).count();
     println!(
@@ -218,7 +229,8 @@ fn bench_gossip(count: usize) -> Result<()> {
     let new = |at| {
         Membership::new(Member::new(&node_name(at), &format!("10.0.0.{at}:9095"), vec![Role::Ingester]), 0)
     };
-    let (mut nodes, mut random): (Vec<_>, _) = ((0..count).map(new).collect(), StdRng::seed_from_u64(1));
+    let mut nodes: Vec<_> = (0..count).map(new).collect();
+    let mut random = StdRng::seed_from_u64(1);
     for (from, to) in (1..count).map(|at| (at, 0)).chain((1..count).map(|at| (0, at))) {
         exchange(&mut nodes, (from, to), 0, false)?;
     }
@@ -236,7 +248,8 @@ fn bench_gossip(count: usize) -> Result<()> {
             }
         }
     }
-    let (began, pairs) = (Instant::now(), (0..5).map(|at| (at, count - 1 - at)));
+    let began = Instant::now();
+    let pairs = (0..5).map(|at| (at, count - 1 - at));
     let bytes: usize = pairs.map(|pair| exchange(&mut nodes, pair, now_ns, true)).sum::<Result<_>>()?;
     println!(
         "  gossip: all know a change after {} s; an exchange takes {:.2} ms and {:.0} kB",
@@ -257,7 +270,8 @@ fn exchange(
     let digest = nodes[from].digest();
     let reply = nodes[to].reply(&digest, now_ns);
     let back = nodes[from].news_of(&reply.wanted, now_ns);
-    let (mut messages, mut bytes) = ((digest, reply, back), Vec::new());
+    let mut messages = (digest, reply, back);
+    let mut bytes = Vec::new();
     if encoded {
         bytes = serde_json::to_vec(&messages)?;
         messages = serde_json::from_slice(&bytes)?;

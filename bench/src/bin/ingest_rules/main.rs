@@ -41,7 +41,8 @@ struct Workload {
 #[tokio::main(flavor = "current_thread")]
 async fn main() -> Result<()> {
     let options = Options::parse();
-    let (program, mut missed) = (options.trefoil.map_or_else(bench::built_server, Ok)?, Vec::new());
+    let program = options.trefoil.map_or_else(bench::built_server, Ok)?;
+    let mut missed = Vec::new();
     for workload in workloads(options.size.into())? {
         println!("{}, {} rows", workload.signal.name(), workload.rows);
         let overhead =
@@ -54,8 +55,8 @@ async fn main() -> Result<()> {
 }
 
 fn workloads(size: usize) -> Result<[Workload; 3]> {
-    let (corpus, scrapes) =
-        (bench::corpus::generate(size * 500_000, (size * 2).max(20)), Scrapes::new(size, 60));
+    let corpus = bench::corpus::generate(size * 500_000, (size * 2).max(20));
+    let scrapes = Scrapes::new(size, 60);
     let traces = Traces::between(corpus.range_ns.1 - 600 * SECOND_NS, corpus.range_ns.1, size * 100, 7);
     let samples = scrapes.bodies().map(|body| snap::raw::Encoder::new().compress_vec(&body));
     let workloads = [
@@ -68,7 +69,8 @@ fn workloads(size: usize) -> Result<[Workload; 3]> {
 
 /// Prints the cost of each case, and returns the largest overhead in percent.
 async fn compare(program: &Path, workload: &Workload, cases: &[Case], rounds: u16) -> Result<f64> {
-    let (mut runs, mut largest) = (Vec::new(), f64::MIN);
+    let mut runs = Vec::new();
+    let mut largest = f64::MIN;
     for _ in 0..rounds {
         runs.push(measure(program, workload, cases).await?);
     }

@@ -50,7 +50,8 @@ pub fn by_label(signal: &str) -> Vec<Case> {
 
 /// One rule of each kind that works on all rows. They drop nearly nothing.
 pub fn on_all_rows(signal: &str) -> Vec<Case> {
-    let (drop, sample) = (json!({"action": "drop"}), json!({"action": "sample", "rate": 0.999}));
+    let drop = json!({"action": "drop"});
+    let sample = json!({"action": "sample", "rate": 0.999});
     let mask = json!({"action": "mask", "values": ["email", "ip", "card"]});
     let parse =
         |stage: Value| json!({"action": "parse", "stages": [stage, {"structured_metadata": {"status": ""}}]});

@@ -123,7 +123,8 @@ fn measure(
     let longest_word =
         line.split(|byte| !byte.is_ascii_alphanumeric()).max_by_key(|word| word.len()).unwrap_or(line);
     let mut measurement = Measurement::default();
-    let (started, mut from) = (Instant::now(), 0);
+    let started = Instant::now();
+    let mut from = 0;
     while from < rows.len() {
         let end = RunSlice::new(rows, from..rows.len()).fitting_end(0, 0).max(from + 1);
         let piece = RunSlice::new(rows, from..end);

@@ -46,7 +46,8 @@ impl FilteredPages {
     /// Prints the time to collect the grams of all lines.
     pub fn print_build_time(&self) {
         let before = crate::cpu_seconds(Instant::now());
-        let (mut bytes, mut gram_count) = (0, 0);
+        let mut bytes = 0;
+        let mut gram_count = 0;
         for (text, _) in &self.pages {
             let mut grams = page::filter::word::WordGrams::default();
             grams.add(text);
@@ -60,7 +61,9 @@ impl FilteredPages {
     /// Prints the share of opened pages among those without the needle.
     pub fn print_false_positives(&self) -> Result<(), base::Error> {
         for (name, needles) in [("words", &self.words), ("phrases", &self.phrases)] {
-            let (mut pages_without, mut opened, mut pages_with) = (0u64, 0u64, 0u64);
+            let mut pages_without = 0u64;
+            let mut opened = 0u64;
+            let mut pages_with = 0u64;
             let step = needles.len().div_ceil(NEEDLES_MAX).max(1);
             for needle in needles.iter().step_by(step) {
                 let finder = memmem::Finder::new(needle);

@@ -16,7 +16,8 @@ const SETTLING_TIME: Duration = Duration::from_millis(200);
 
 /// Stores `corpus`, and runs each query twice in a process whose caches are empty at first.
 pub async fn measure(launch: Launch, corpus: &Corpus, delay: Duration) -> Result<()> {
-    let (lines, mb) = (corpus.line_count(), corpus.raw_bytes() as f64 / 1e6);
+    let lines = corpus.line_count();
+    let mb = corpus.raw_bytes() as f64 / 1e6;
     println!("\n{lines} lines, {mb:.1} MB raw, over a bucket with {delay:?} for each request");
     let folder = tempfile::tempdir()?;
     let (store, port) = ObjectStore::start(folder.path()).await?;

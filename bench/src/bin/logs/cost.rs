@@ -53,7 +53,8 @@ pub fn resident_memory_mb(server: &Server) -> Result<f64> {
 /// because agents run on other hosts.
 pub async fn push(server: &Server, corpus: &Corpus) -> Result<Cost> {
     let bodies: Vec<_> = pushes::bodies(corpus).collect();
-    let (before, started) = (server.usage()?, Instant::now());
+    let before = server.usage()?;
+    let started = Instant::now();
     for body in bodies {
         server.push(model::Signal::Line, body).await?;
     }
@@ -62,7 +63,8 @@ pub async fn push(server: &Server, corpus: &Corpus) -> Result<Cost> {
 
 /// Executes an administrative operation, such as `flush`.
 pub async fn operate(server: &Server, operation: &str) -> Result<Cost> {
-    let (before, started) = (server.usage()?, Instant::now());
+    let before = server.usage()?;
+    let started = Instant::now();
     server.post(operation).await?;
     cost_since(server, started, &before)
 }
@@ -81,7 +83,8 @@ pub async fn query(server: &Server, query: &Query, corpus: &Corpus) -> Result<Co
 
 /// Runs a query once and checks its result.
 pub async fn query_once(server: &Server, query: &Query, corpus: &Corpus) -> Result<Cost> {
-    let (before, started) = (server.usage()?, Instant::now());
+    let before = server.usage()?;
+    let started = Instant::now();
     let (path, params) = request(query, corpus.range_ns);
     let text = server.get(&format!("loki/api/v1/{path}"), &params).await?;
     let cost = cost_since(server, started, &before)?;

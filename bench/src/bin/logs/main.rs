@@ -187,7 +187,8 @@ async fn bench_stream_overhead(program: &Path, streams: usize) -> Result<()> {
     println!("\n{streams} streams of two lines");
     let many = corpus::generate(0, streams);
     let few = corpus::generate(many.raw_bytes(), FEW);
-    let (many, few) = (memory_mb_for(program, &many).await?, memory_mb_for(program, &few).await?);
+    let many = memory_mb_for(program, &many).await?;
+    let few = memory_mb_for(program, &few).await?;
     let note = format!("{many:.1} MB in all, of which as much text takes {few:.1} in {FEW} streams");
     Row::new("memory for the streams", "MB", many - few).with_note(note).print();
     Ok(())

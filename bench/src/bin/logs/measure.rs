@@ -73,9 +73,12 @@ pub fn columns_seconds_per_gb(corpus: &Corpus) -> Result<f64> {
     const BYTES_MIN: usize = 500 << 20;
     let mut blocks: Vec<Vec<u8>> = Vec::new();
     for stream in &corpus.streams {
-        let (mut from, mut before_ns) = (0, 0);
+        let mut from = 0;
+        let mut before_ns = 0;
         while from < stream.len() {
-            let (mut times, mut lengths, mut text) = (Vec::new(), Vec::new(), Vec::new());
+            let mut times = Vec::new();
+            let mut lengths = Vec::new();
+            let mut text = Vec::new();
             for line in (from..stream.len()).map(|at| stream.line(at)) {
                 varint::put(&mut times, line.ts_ns.wrapping_sub(before_ns) as u64);
                 varint::put(&mut lengths, line.text.len() as u64);
@@ -89,7 +92,8 @@ pub fn columns_seconds_per_gb(corpus: &Corpus) -> Result<f64> {
         }
     }
     let mut compressor = zstd::bulk::Compressor::new(1)?;
-    let (started, mut raw_bytes) = (cpu_seconds(ClockId::ThreadCPUTime), 0);
+    let started = cpu_seconds(ClockId::ThreadCPUTime);
+    let mut raw_bytes = 0;
     while raw_bytes < BYTES_MIN {
         for block in &blocks {
             std::hint::black_box(compressor.compress(block)?);
@@ -121,7 +125,8 @@ pub fn memmem_in_memory(corpus: &Corpus) -> f64 {
 
 /// Bytes of Loki's chunks with snappy and with gzip.
 fn chunk_bytes(corpus: &Corpus) -> Result<(u64, u64)> {
-    let (mut snappy, mut gzip) = (0, 0);
+    let mut snappy = 0;
+    let mut gzip = 0;
     let mut finish = |block: &mut Vec<u8>| -> Result<()> {
         snappy += snap::raw::Encoder::new().compress_vec(block)?.len() as u64;
         let mut writer = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::default());

@@ -89,7 +89,8 @@ pub struct Client {
 
 impl Client {
     pub fn new(url: &str, tenant: &'static str) -> Self {
-        let (http, started_ns) = (reqwest::Client::new(), now_ns());
+        let http = reqwest::Client::new();
+        let started_ns = now_ns();
         Self {
             http,
             url: url.to_owned(),
@@ -135,7 +136,8 @@ impl Client {
     }
 
     async fn send_lines(&self, per_second: usize) -> Result<()> {
-        let (mut pace, mut random) = (Pace::new(per_second as f64), line::Random::default());
+        let mut pace = Pace::new(per_second as f64);
+        let mut random = line::Random::default();
         loop {
             pace.wait(PUSH_LINES).await;
             let texts = texts(PUSH_LINES, &mut random);
@@ -151,7 +153,8 @@ impl Client {
     }
 
     async fn send_spans(&self, per_second: usize) -> Result<()> {
-        let (mut pace, mut spans) = (Pace::new(per_second as f64), 0);
+        let mut pace = Pace::new(per_second as f64);
+        let mut spans = 0;
         loop {
             pace.wait(spans).await;
             let now_ns = now_ns();
@@ -292,10 +295,12 @@ fn kind(stream: usize) -> &'static str {
 fn lines_body(texts: &[String], machine: usize) -> Bytes {
     let start_ns = now_ns();
     let labels = |stream: usize| {
-        let (app, pod) = (format!("app-{}", stream % 20), format!("pod-{machine}-{stream}"));
+        let app = format!("app-{}", stream % 20);
+        let pod = format!("pod-{machine}-{stream}");
         Labels::from_pairs([("app", app.as_str()), ("kind", kind(stream)), ("pod", pod.as_str())])
     };
-    let (labels, no_metadata): (Vec<Labels>, _) = ((0..STREAMS).map(labels).collect(), Labels::default());
+    let labels: Vec<Labels> = (0..STREAMS).map(labels).collect();
+    let no_metadata = Labels::default();
     let rows = |stream: usize| {
         let lines = (start_ns..).zip(texts).skip(stream).step_by(STREAMS);
         lines

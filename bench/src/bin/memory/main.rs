@@ -100,7 +100,8 @@ async fn bear_load(options: &Options) -> Result<()> {
     println!("{container_mb} MB for {rates:?}");
     let container = Container::create(container_mb << 20)?;
     let mut server = start(container.command(&options.trefoil), &options.settings).await?;
-    let (usual, crowd) = (Client::new(server.url(), "usual"), Client::new(server.url(), "crowd"));
+    let usual = Client::new(server.url(), "usual");
+    let crowd = Client::new(server.url(), "crowd");
     let phases = async {
         let phases = Phases { server: &mut server, usual: &usual, crowd: &crowd };
         phases.run(rates, Duration::from_secs(minutes * 60)).await
@@ -149,14 +150,16 @@ impl Phases<'_> {
 
     /// Prints what the server uses during `work`.
     async fn measure(&mut self, name: &str, work: impl Future<Output = Result<()>>) -> Result<()> {
-        let (before, started) = (self.server.usage()?, std::time::Instant::now());
+        let before = self.server.usage()?;
+        let started = std::time::Instant::now();
         tokio::select! {
             done = work => done?,
             status = self.server.end() => bail!("{name}: the server ended after {:.0?} with {}", started.elapsed(), status?),
         }
         let usage = self.server.usage()?;
         self.server.reset_peak()?;
-        let (usual, crowd) = (self.usual.take_counts(), self.crowd.take_counts());
+        let usual = self.usual.take_counts();
+        let crowd = self.crowd.take_counts();
         println!(
             "{name:<28}{:>10.0}{:>10.0}{:>10.2}{:>16}{:>16}",
             usage.peak_memory_mb,

@@ -50,7 +50,8 @@ pub async fn run(
     let containers = PROCESSES.iter().map(|(_, megabytes)| Container::create(megabytes << 20));
     let containers = containers.collect::<Result<Vec<_>>>()?;
     let mut servers = start(program, settings, bucket.path(), &containers).await?;
-    let (sender, reader) = (Client::new(servers[0].url(), "usual"), Client::new(servers[1].url(), "usual"));
+    let sender = Client::new(servers[0].url(), "usual");
+    let reader = Client::new(servers[1].url(), "usual");
     sender.send_history(rates.series, history_minutes).await?;
     reader.store_rules(RULES).await?;
     let ends = select_all(servers.iter_mut().map(|server| Box::pin(server.end())));
@@ -66,8 +67,9 @@ pub async fn run(
         let cores = usage.cpu_seconds / duration.as_secs_f64();
         println!("{role:<16}{megabytes:>10}{:>10.0}{cores:>10.2}", usage.peak_memory_mb);
     }
-    let (pushes, queries, ruler) =
-        (sender.take_counts(), reader.take_counts(), &servers[PROCESSES.len() - 1]);
+    let pushes = sender.take_counts();
+    let queries = reader.take_counts();
+    let ruler = &servers[PROCESSES.len() - 1];
     let evaluations = ruler.metric("cortex_prometheus_rule_evaluations_total").await?;
     let failures = ruler.metric("cortex_prometheus_rule_evaluation_failures_total").await?;
     println!(

@@ -47,11 +47,13 @@ pub async fn run(program: &Path, targets: usize, minutes: usize) -> Result<()> {
         "s", "behind, s", "CPU, cores", "memory, MB", "queries", "ms/query"
     );
     let server = crate::start(Kind::Trefoil, program).await?;
-    let (progress, started) = (Progress::default(), Instant::now());
+    let progress = Progress::default();
+    let started = Instant::now();
     let interval = INTERVAL / scrapes.requests_per_scrape() as u32;
     let send = async {
         let requests = futures_util::stream::iter(scrapes.bodies().enumerate()).map(|(number, body)| {
-            let (server, progress) = (&server, &progress);
+            let server = &server;
+            let progress = &progress;
             async move {
                 let due = started + interval * number as u32;
                 tokio::time::sleep_until(due.into()).await;
@@ -80,7 +82,8 @@ pub async fn run(program: &Path, targets: usize, minutes: usize) -> Result<()> {
 async fn ask(server: &Server, progress: &Progress) -> Result<()> {
     loop {
         for query in DASHBOARD {
-            let (asked, now) = (Instant::now(), SystemTime::now().duration_since(UNIX_EPOCH)?);
+            let asked = Instant::now();
+            let now = SystemTime::now().duration_since(UNIX_EPOCH)?;
             query.ask_recent(server, now.as_secs() as i64).await?;
             progress.queries.fetch_add(1, Relaxed);
             progress.query_ms.fetch_add(asked.elapsed().as_millis() as usize, Relaxed);
@@ -100,9 +103,11 @@ async fn report(server: &Server, progress: &Progress, started: Instant, interval
 }
 
 fn print(progress: &Progress, started: Instant, interval: Duration, before: &Usage, now: &Usage) {
-    let (elapsed, sent) = (started.elapsed(), progress.requests.load(Relaxed));
+    let elapsed = started.elapsed();
+    let sent = progress.requests.load(Relaxed);
     let behind = elapsed.saturating_sub(interval * sent as u32);
-    let (queries, query_ms) = (progress.queries.swap(0, Relaxed), progress.query_ms.swap(0, Relaxed));
+    let queries = progress.queries.swap(0, Relaxed);
+    let query_ms = progress.query_ms.swap(0, Relaxed);
     println!(
         "{:>8}{:>14.1}{:>12.2}{:>12.0}{queries:>12}{:>14}",
         elapsed.as_secs(),

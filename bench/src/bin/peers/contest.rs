@@ -55,7 +55,8 @@ impl<'a> Contest<'a> {
         if let Some(peer) = data.peer {
             launches.extend(run.peer(peer)?.map(|launch| (Role::Peer, peer.name(), launch)));
         }
-        let (mut servers, mut roles) = (Vec::new(), Vec::new());
+        let mut servers = Vec::new();
+        let mut roles = Vec::new();
         for (role, name, launch) in launches {
             let folder = run.folder.join(data.folder).join(name);
             let is_rewritten = role == Role::Trefoil && run.options.rewrite;
@@ -119,7 +120,8 @@ impl<'a> Contest<'a> {
         senders: usize,
         bodies: impl Fn(Kind) -> Vec<Bytes>,
     ) -> Result<(Vec<ingest::Costs>, String)> {
-        let (mut costs, mut notes) = (Vec::new(), Vec::new());
+        let mut costs = Vec::new();
+        let mut notes = Vec::new();
         for (server, role) in self.servers.iter_mut().zip(&self.roles) {
             if let Some(kept) = ingest::kept_costs(server)? {
                 notes.push(format!("{role:?}: earlier run"));
@@ -191,7 +193,8 @@ impl<'a> Contest<'a> {
         cache: Cache,
         ask: impl AsyncFn(&Server, usize) -> Result<()>,
     ) -> Result<()> {
-        let (name, options) = (format!("{query}, {}", cache.name()), &self.run.options);
+        let name = format!("{query}, {}", cache.name());
+        let options = &self.run.options;
         if !self.wants(&name) {
             return Ok(());
         }
@@ -199,7 +202,8 @@ impl<'a> Contest<'a> {
             Cache::Warm => Box::new(timing::warm_rounds(options.rounds.into())),
             Cache::Cold => Box::new(1..=options.cold_rounds.into()),
         };
-        let (mut cpu_ms, mut wall_ms) = (Vec::new(), Vec::new());
+        let mut cpu_ms = Vec::new();
+        let mut wall_ms = Vec::new();
         for round in rounds {
             let mut costs = vec![Cost::default(); servers];
             for at in timing::turns(servers, round) {
@@ -215,7 +219,8 @@ impl<'a> Contest<'a> {
                 wall_ms.push(self.figures(&costs, |cost| cost.wall_ms));
             }
         }
-        let (cpu_ms, wall_ms) = (Figures::median(&cpu_ms), Figures::median(&wall_ms));
+        let cpu_ms = Figures::median(&cpu_ms);
+        let wall_ms = Figures::median(&wall_ms);
         let note = format!("wall time {:.1} ms, ratio {}", wall_ms.own, ratio_cell(wall_ms.ratio));
         self.row(&name, "ms CPU", cpu_ms, &note);
         if servers == self.servers.len() {
@@ -236,7 +241,9 @@ impl<'a> Contest<'a> {
         if !self.wants(name) {
             return Ok(());
         }
-        let (trefoils, mut rounds, mut first) = (self.trefoils().collect::<Vec<_>>(), Vec::new(), None);
+        let trefoils = self.trefoils().collect::<Vec<_>>();
+        let mut rounds = Vec::new();
+        let mut first = None;
         for round in timing::warm_rounds(self.run.options.rounds.into()) {
             let mut pairs = vec![[0.0; 2]; trefoils.len()];
             for at in timing::turns(trefoils.len(), round) {
@@ -268,7 +275,8 @@ impl<'a> Contest<'a> {
     pub fn report_peak_memory(&self) -> Result<()> {
         if self.warm_queries > 0 {
             let usages = self.servers.iter().map(Server::usage).collect::<Result<Vec<_>>>()?;
-            let (figures, note) = (self.figures(&usages, |usage| usage.peak_memory_mb), self.warm_queries);
+            let figures = self.figures(&usages, |usage| usage.peak_memory_mb);
+            let note = self.warm_queries;
             self.row("peak memory over warm queries", "MB", figures, &format!("{note} queries"));
         }
         Ok(())

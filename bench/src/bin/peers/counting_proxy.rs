@@ -20,7 +20,8 @@ impl CountingProxy {
     /// Listens on a free port, and passes each connection to `target_port`.
     pub async fn start(target_port: u16) -> io::Result<Self> {
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await?;
-        let (port, bytes) = (listener.local_addr()?.port(), Arc::<AtomicU64>::default());
+        let port = listener.local_addr()?.port();
+        let bytes = Arc::<AtomicU64>::default();
         let counter = Arc::clone(&bytes);
         let listener = tokio::spawn(async move {
             while let Ok((client, _)) = listener.accept().await {
@@ -46,7 +47,8 @@ async fn relay(mut client: TcpStream, target_port: u16, bytes: Arc<AtomicU64>) -
     let mut target = TcpStream::connect((Ipv4Addr::LOCALHOST, target_port)).await?;
     client.set_nodelay(true)?;
     target.set_nodelay(true)?;
-    let ((from_client, to_client), (from_target, to_target)) = (client.split(), target.split());
+    let (from_client, to_client) = client.split();
+    let (from_target, to_target) = target.split();
     tokio::try_join!(copy(from_client, to_target, &bytes), copy(from_target, to_client, &bytes)).map(drop)
 }
 

@@ -60,7 +60,8 @@ impl Figures {
 
     /// Figures of programs that are their own reference. Each has a cost and a reference cost, and Trefoil comes first.
     pub fn of_pairs(kind: Reference, pairs: &[[f64; 2]]) -> Self {
-        let ([own, reference], baseline) = (pairs[0], pairs.get(1));
+        let [own, reference] = pairs[0];
+        let baseline = pairs.get(1);
         Self {
             kind,
             baseline_ratio: baseline.map(|[cost, reference]| cost / reference),

@@ -41,7 +41,8 @@ pub async fn measure(run: &Run) -> Result<()> {
 /// Returns the sums of the queries' median CPU times, and a note that names the query with the largest ratio.
 async fn measure_workload(contestants: &[Contestant], workload: &Workload) -> Result<(Figures, String)> {
     let matcher = format!("{},", workload.matcher);
-    let (mut sums_ms, mut largest) = (vec![[0.0; 2]; contestants.len()], (0.0, ""));
+    let mut sums_ms = vec![[0.0; 2]; contestants.len()];
+    let mut largest = (0.0, "");
     for query in workload.queries {
         for (at, Contestant { fixture, tokens }) in contestants.iter().enumerate() {
             let readers = tokens.each_ref().map(|token| (token.as_str(), matcher.as_str(), true));
@@ -54,6 +55,8 @@ async fn measure_workload(contestants: &[Contestant], workload: &Workload) -> Re
     }
     let figures = Figures::of_pairs(Reference::FullAccess, &sums_ms);
     let baseline = figures.baseline_ratio.map(|ratio| format!("; the baseline's ratio is {ratio:.2}"));
-    let (count, (ratio, name), baseline) = (workload.queries.len(), largest, baseline.unwrap_or_default());
+    let count = workload.queries.len();
+    let (ratio, name) = largest;
+    let baseline = baseline.unwrap_or_default();
     Ok((figures, format!("sum of {count} queries; largest ratio {ratio:.2}, for {name}{baseline}")))
 }

@@ -37,10 +37,12 @@ pub fn kept_costs(server: &Server) -> Result<Option<Costs>> {
 
 /// Sends `bodies` as fast as the server takes them, lets it flush and compact, and restarts it.
 pub async fn fill(server: &mut Server, signal: Signal, senders: usize, bodies: Vec<Bytes>) -> Result<Costs> {
-    let (before, started) = (server.usage()?, Instant::now());
+    let before = server.usage()?;
+    let started = Instant::now();
     stream::iter(bodies).map(|body| server.push(signal, body)).buffered(senders).try_collect::<()>().await?;
     server.flush().await?;
-    let (flushed, seconds) = (server.usage()?, started.elapsed().as_secs_f64());
+    let flushed = server.usage()?;
+    let seconds = started.elapsed().as_secs_f64();
     server.wait_until_written().await?;
     let written_bytes = server.usage()?.disk_bytes - before.disk_bytes;
     server.merge().await?;

@@ -29,7 +29,8 @@ pub async fn measure(run: &Run) -> Result<()> {
     let mut contest = Contest::start(run, MIXED, &title(&corpus)).await?;
     let bodies = LazyCell::new(|| bodies(&corpus));
     contest.ingest(Signal::Line, SENDERS, move |_| bodies.to_vec()).await?;
-    let (failures, filters) = (SlowFailures::in_lines(&corpus, "status")?, filters(&corpus)?);
+    let failures = SlowFailures::in_lines(&corpus, "status")?;
+    let filters = filters(&corpus)?;
     for cache in Cache::BOTH {
         failures.measure(&mut contest, cache).await?;
         for (name, kind, filter) in &filters {
@@ -59,7 +60,8 @@ pub async fn measure_nested(run: &Run) -> Result<()> {
 }
 
 fn title(corpus: &Corpus) -> String {
-    let (lines, megabytes) = (corpus.line_count(), corpus.raw_bytes() / 1_000_000);
+    let lines = corpus.line_count();
+    let megabytes = corpus.raw_bytes() / 1_000_000;
     format!("{lines} lines of {megabytes} MB in {} streams over 24 hours", corpus.streams.len())
 }
 
@@ -86,7 +88,8 @@ struct SlowFailures {
 
 impl SlowFailures {
     fn in_lines(corpus: &Corpus, status: &'static str) -> Result<Self> {
-        let (pointer, mut latencies) = (format!("/{}", status.replace('.', "/")), Vec::new());
+        let pointer = format!("/{}", status.replace('.', "/"));
+        let mut latencies = Vec::new();
         for (_, line) in corpus.lines().filter(|(labels, _)| labels.get("kind") == Some("json")) {
             let fields: Value = serde_json::from_slice(line.text)?;
             let has_failed = fields.pointer(&pointer).and_then(Value::as_u64) >= Some(500);
@@ -108,7 +111,8 @@ impl SlowFailures {
     }
 
     fn slower_than(&self, ms: u64) -> Filter {
-        let (path, label) = (self.status, self.status.replace('.', "_"));
+        let path = self.status;
+        let label = self.status.replace('.', "_");
         Filter {
             logql: format!(r#"{{kind="json"}} | json | {label} >= 500 | latency_ms > {ms}"#),
             logsql: format!(r#"{{kind="json"}} {path}:>=500 latency_ms:>{ms}"#),
@@ -189,7 +193,8 @@ fn filters(corpus: &Corpus) -> Result<Vec<(&'static str, QueryKind, Filter)>> {
     let text = |text: &str| {
         filter(&format!("{ALL_STREAMS} |= {text:?}"), &format!("{text:?}"), count_containing(corpus, text))
     };
-    let (needles, app) = (&corpus.needles, r#"{app="nginx-0"}"#);
+    let needles = &corpus.needles;
+    let app = r#"{app="nginx-0"}"#;
     let id = needles.metadata.as_ref().context("the lines have no metadata")?;
     let of_trace = filter(&format!("{ALL_STREAMS} | trace_id={id:?}"), &format!("trace_id:={id:?}"), 1);
     let of_app = filter(app, app, count_lines(corpus, |labels, _| labels.get("app") == Some("nginx-0")));

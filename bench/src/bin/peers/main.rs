@@ -168,7 +168,8 @@ impl Program<'_> {
 
 #[tokio::main(flavor = "current_thread")]
 async fn main() -> Result<()> {
-    let (options, temporary) = (Options::parse(), tempfile::tempdir()?);
+    let options = Options::parse();
+    let temporary = tempfile::tempdir()?;
     let folder = std::path::absolute(options.data.as_deref().unwrap_or(temporary.path()))?;
     let folder = folder.join(format!("{}-percent", options.percent));
     std::fs::create_dir_all(&folder)?;

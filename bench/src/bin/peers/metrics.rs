@@ -37,7 +37,8 @@ async fn measure_targets(run: &Run, data: DataSet, targets: usize) -> Result<()>
     let targets = run.scaled(targets).max(TARGETS_MIN);
     let minutes = (target_minutes / targets).max(40);
     let scrapes = Scrapes::with_rollout(targets, minutes, run.end_ns / 1_000_000);
-    let (samples, series) = (scrapes.sample_count(), scrapes.series_count());
+    let samples = scrapes.sample_count();
+    let series = scrapes.series_count();
     let title = format!("{samples} samples of {series} series over {minutes} minutes");
     let mut contest = Contest::start(run, data, &title).await?;
     let bodies = LazyCell::new(|| scrapes.bodies().map(|body| compress(&body)).collect::<Vec<_>>());

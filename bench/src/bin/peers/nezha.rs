@@ -66,7 +66,8 @@ fn read<T: Ord>(run: &Run, suffix: &str, parse: fn([String; 8]) -> Option<T>) ->
     let mut files = files_below(folder).with_context(|| format!("{} cannot be read", folder.display()))?;
     files.retain(|file| file.to_string_lossy().ends_with(suffix));
     files.truncate(run.scaled(files.len()));
-    let (mut rows, mut records) = (Vec::new(), 0);
+    let mut rows = Vec::new();
+    let mut records = 0;
     for file in &files {
         let bytes = std::fs::read(file)?;
         for record in split_unquoted(&String::from_utf8_lossy(&bytes), '\n').skip(1) {
@@ -80,7 +81,8 @@ fn read<T: Ord>(run: &Run, suffix: &str, parse: fn([String; 8]) -> Option<T>) ->
     rows.sort_unstable();
     // Files overlap, and Trefoil would drop the duplicates that ClickHouse keeps.
     rows.dedup();
-    let (malformed, repeated) = (records - valid, valid - rows.len());
+    let malformed = records - valid;
+    let repeated = valid - rows.len();
     println!(
         "\n{} files *{suffix}; {malformed} malformed and {repeated} repeated rows are left out",
         files.len()

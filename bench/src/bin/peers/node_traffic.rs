@@ -35,8 +35,8 @@ pub async fn measure(run: &Run) -> Result<()> {
     let corpus =
         corpus::generate_with(run.scaled(LOG_BYTES), STREAMS, run.end_ns, bench::line::generate_long);
     let mut traces = Traces::wide(run.end_ns - HOUR_NS, run.end_ns, run.scaled(TRACES));
-    let (lines, spans) =
-        (logs::bodies(&corpus), traces.bodies.drain(..).map(Bytes::from).collect::<Vec<_>>());
+    let lines = logs::bodies(&corpus);
+    let spans = traces.bodies.drain(..).map(Bytes::from).collect::<Vec<_>>();
     // Only pushes of logs are compressed, so their size before the compression counts.
     let line_bytes = lines.iter().map(|body| snap::raw::decompress_len(body)).sum::<Result<usize, _>>()?;
     let span_bytes = spans.iter().map(Bytes::len).sum();

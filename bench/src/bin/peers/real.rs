@@ -78,7 +78,8 @@ async fn measure_dense_logs(run: &Run, lines: &[Line], queries: &[LogQuery]) -> 
     let title =
         "Rows that begin with *dense* compare old blocks with the same blocks before their dense encoding";
     let mut contest = Contest::start_copy(run, LOGS, title, setting).await?;
-    let (dense, before) = (&contest.servers[0], contest.servers[0].usage()?);
+    let dense = &contest.servers[0];
+    let before = contest.servers[0].usage()?;
     dense.merge().await?;
     let text_gb = lines.iter().map(|line| line.text.len()).sum::<usize>() as f64 / 1e9;
     contest.row(ROWS[0], "s CPU/GB", Figures::new(dense.usage()?.cpu_since(&before) / text_gb, None), "");
@@ -121,8 +122,11 @@ impl LogQuery {
 }
 
 fn log_queries(lines: &[Line]) -> Vec<LogQuery> {
-    let (range_ns, middle) = ((lines[0].ts_ns, lines[lines.len() - 1].ts_ns), &lines[lines.len() / 2]);
-    let (all, id, app) = (r#"{app=~".+"}"#, &middle.trace_id, service(&middle.pod));
+    let range_ns = (lines[0].ts_ns, lines[lines.len() - 1].ts_ns);
+    let middle = &lines[lines.len() / 2];
+    let all = r#"{app=~".+"}"#;
+    let id = &middle.trace_id;
+    let app = service(&middle.pod);
     let count = |matches: &dyn Fn(&Line) -> bool| lines.iter().filter(|line| matches(line)).count() as u64;
     let text = |text: &str| {
         (
@@ -192,8 +196,8 @@ pub async fn measure_traces(run: &Run) -> Result<()> {
     };
     contest.measure(traces::BY_ID, Cache::Warm, async |server, round| read(server, round, 100).await).await?;
     contest.measure("a trace by id", Cache::Cold, async |server, round| read(server, round, 1).await).await?;
-    let (start, end) =
-        (spans[0].start_ns / SECOND_NS - 3600, spans[spans.len() - 1].start_ns / SECOND_NS + 3600);
+    let start = spans[0].start_ns / SECOND_NS - 3600;
+    let end = spans[spans.len() - 1].start_ns / SECOND_NS + 3600;
     let traceql = async |server: &Server, path: &str, query: &str, option: (&str, String)| {
         let parameters =
             [("q", query.to_owned()), ("start", start.to_string()), ("end", end.to_string()), option];
@@ -214,7 +218,8 @@ pub async fn measure_traces(run: &Run) -> Result<()> {
     contest.warm_and_cold("traces with slow spans", search).await?;
     let volume = async |server: &Server, _| {
         let found = if server.kind() == Kind::Trefoil {
-            let (query, step) = ("{} | count_over_time() by (resource.service.name)", ("step", "1h".into()));
+            let query = "{} | count_over_time() by (resource.service.name)";
+            let step = ("step", "1h".into());
             sum_of_samples(&traceql(server, "tempo/api/metrics/query_range", query, step).await?)
         } else {
             hourly_volume(server, "true", "service").await?
@@ -244,7 +249,8 @@ async fn hourly_volume(server: &Server, condition: &str, column: &str) -> Result
 
 /// Compresses the text of the lines, stream after stream. This takes minutes, so the result is kept with the data.
 fn compare_with_zstd(run: &Run, name: &str, lines: &[Line], stored_bytes: u64) -> Result<()> {
-    let (program, archive) = (&run.options.zstd, run.folder.join("real-logs/text.zst"));
+    let program = &run.options.zstd;
+    let archive = run.folder.join("real-logs/text.zst");
     let note = if archive.exists() { "(zstd: earlier run)" } else { "" };
     if run.report.wants(name) && !archive.exists() {
         let mut text = tempfile::NamedTempFile::new()?;

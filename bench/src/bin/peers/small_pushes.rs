@@ -41,7 +41,8 @@ pub async fn measure(run: &Run) -> Result<()> {
     if !ROWS.iter().any(|(name, _)| run.report.wants(name)) {
         return Ok(());
     }
-    let (folder, mut installations) = (tempfile::tempdir_in(&run.folder)?, Vec::new());
+    let folder = tempfile::tempdir_in(&run.folder)?;
+    let mut installations = Vec::new();
     for (number, (signals, _)) in INSTALLATIONS.iter().enumerate() {
         installations.push(Installation::start(run, signals, &folder.path().join(number.to_string())).await?);
     }
@@ -50,7 +51,8 @@ pub async fn measure(run: &Run) -> Result<()> {
     for ((installation, (_, table)), costs) in installations.iter().zip(INSTALLATIONS).zip(costs) {
         installation.check_answers(&schedule).await?;
         let volumes: Vec<_> = installation.signals.iter().map(|signal| traffic::describe(*signal)).collect();
-        let (seconds, volumes) = (run.options.seconds, volumes.join(", "));
+        let seconds = run.options.seconds;
+        let volumes = volumes.join(", ");
         run.report.describe(table, &format!("Small pushes: {seconds} seconds with {volumes}"));
         let mut note = installation.describe_latencies();
         for (at, (name, unit)) in ROWS.iter().enumerate() {

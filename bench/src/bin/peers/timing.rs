@@ -39,7 +39,8 @@ pub struct Cost {
 
 /// Runs `work`, and returns its result with its cost for `server`.
 pub async fn cost<T>(server: &Server, work: impl Future<Output = Result<T>>) -> Result<(T, Cost)> {
-    let (before, started) = (server.usage()?, Instant::now());
+    let before = server.usage()?;
+    let started = Instant::now();
     let result = work.await?;
     let wall_ms = started.elapsed().as_secs_f64() * 1e3;
     tokio::time::sleep(ACCOUNTING_DELAY).await;

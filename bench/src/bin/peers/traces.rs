@@ -62,7 +62,8 @@ pub async fn measure(run: &Run) -> Result<()> {
 /// Starts the servers, and generates `count` traces and their pushes.
 async fn start(run: &Run, data: DataSet, count: usize) -> Result<(Contest<'_>, Traces, Vec<Bytes>)> {
     let mut traces = Traces::wide(run.end_ns - RANGE_NS, run.end_ns, count);
-    let (spans, services) = (traces.counts.spans, traces.counts.services);
+    let spans = traces.counts.spans;
+    let services = traces.counts.services;
     let title = format!("{spans} spans in {count} traces of {services} services over six hours");
     let bodies = traces.bodies.drain(..).map(Bytes::from).collect();
     Ok((Contest::start(run, data, &title).await?, traces, bodies))
@@ -158,7 +159,8 @@ async fn count_requests(
     let (first, later) = costs.split_at_mut(1);
     Ok([first, later].map(|costs| {
         costs.sort_unstable();
-        let ((requests, bytes), (most, _)) = (costs[costs.len() / 2], costs[costs.len() - 1]);
+        let (requests, bytes) = costs[costs.len() / 2];
+        let (most, _) = costs[costs.len() - 1];
         (requests, format!("{:.2} MB; at most {most} requests", bytes as f64 / 1e6))
     }))
 }

@@ -35,14 +35,15 @@ async fn main() -> Result<()> {
     let options = Options::parse();
     let program = options.trefoil.map_or_else(bench::built_server, Ok)?;
     let bench = Fixture::start(&program, &[], options.size.into()).await?;
-    let (free, hidden) =
-        (bench.admin.reader(&[], &[]).await?, bench.admin.reader(&[], &[HIDDEN_FIELDS]).await?);
+    let free = bench.admin.reader(&[], &[]).await?;
+    let hidden = bench.admin.reader(&[], &[HIDDEN_FIELDS]).await?;
     if options.usage {
         return compare_recording(&bench, &free, options.seconds).await;
     }
     let mut missed = Vec::new();
     for workload in &WORKLOADS {
-        let (matcher, mut sums) = (format!("{},", workload.matcher), [0.0; 3]);
+        let matcher = format!("{},", workload.matcher);
+        let mut sums = [0.0; 3];
         let team = bench.admin.reader(&[&format!("{{{}}}", workload.matcher)], &[]).await?;
         println!("{} under {{{}}}", workload.name, workload.matcher);
         for query in workload.queries {
@@ -71,7 +72,8 @@ async fn compare_recording(bench: &Fixture, token: &str, seconds: f64) -> Result
     };
     let mut missed = Vec::new();
     for workload in &WORKLOADS {
-        let (matcher, mut sums) = (format!("{},", workload.matcher), [0.0; 2]);
+        let matcher = format!("{},", workload.matcher);
+        let mut sums = [0.0; 2];
         println!("{}", workload.name);
         for query in workload.queries {
             let readers = [false, true].map(|is_recorded| (token, matcher.as_str(), is_recorded));

@@ -23,7 +23,8 @@ fn main() {
     type Line = fn(usize) -> String;
     let kinds: [(&str, Line); 3] = [
         ("plain", |n| {
-            let (hour, second) = (n / 3600 % 24, n % 60);
+            let hour = n / 3600 % 24;
+            let second = n % 60;
             format!(
                 "10.0.3.{} - - [10/Mar/2025:{hour:02}:07:{second:02} +0000] \"GET /api/v1/users/{n} HTTP/1.1\" 200 {} \"-\" \"curl/8.5.0\"",
                 n % 250,

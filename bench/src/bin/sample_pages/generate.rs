@@ -66,7 +66,8 @@ fn target_values(random: &mut Random) -> Vec<Vec<f64>> {
         });
     }
     for _ in 0..4 {
-        let (mut degrees, mut idle) = (20.0 + 40.0 * random.next(), 1e6 * random.next());
+        let mut degrees = 20.0 + 40.0 * random.next();
+        let mut idle = 1e6 * random.next();
         add(&mut |_| {
             degrees += 0.3 * random.normal();
             rounded(degrees, 2)
@@ -94,7 +95,8 @@ fn target_values(random: &mut Random) -> Vec<Vec<f64>> {
 
 /// Values of a histogram's buckets, its sum and its count, with up to 11 observations per scrape.
 fn histogram(random: &mut Random) -> Vec<Vec<f64>> {
-    let (mut counts, mut sum) = ([0.0; BUCKET_BOUNDS.len()], 0.0);
+    let mut counts = [0.0; BUCKET_BOUNDS.len()];
+    let mut sum = 0.0;
     let mut out = vec![Vec::new(); BUCKET_BOUNDS.len() + 2];
     for _ in 0..ROWS {
         for _ in 0..(random.next() * 12.0) as u32 {

@@ -60,7 +60,8 @@ fn pages(series: &[Series], run_rows: usize) -> Vec<Vec<RowColumns>> {
     let mut out = Vec::new();
     // The last time range is left out if it is shorter: its pages would distort the average.
     for start in (0..longest).step_by(run_rows).filter(|start| start + run_rows <= longest) {
-        let (mut page, mut rows) = (Vec::new(), 0);
+        let mut page = Vec::new();
+        let mut rows = 0;
         for run in series.iter().filter_map(|all| all.get(start..all.len().min(start + run_rows))) {
             if rows + run.len() > page::PAGE_ROWS_MAX {
                 out.push(std::mem::take(&mut page));
@@ -89,7 +90,10 @@ fn columns(run: &[(i64, f64)]) -> RowColumns {
 /// Seals and scans all pages, and prints sizes and times per sample.
 fn measure(name: &str, series: &[Series], run_rows: usize) -> Result<(), Box<dyn std::error::Error>> {
     let started = Instant::now();
-    let (mut rows, mut runs, mut stored, mut text) = (0, 0, [0u64; 4], 0);
+    let mut rows = 0;
+    let mut runs = 0;
+    let mut stored = [0u64; 4];
+    let mut text = 0;
     let mut seconds = [0.0; 3];
     for page in pages(series, run_rows) {
         let slices: Vec<RunSlice<'_>> = page.iter().map(|rows| RunSlice::new(rows, 0..rows.len())).collect();

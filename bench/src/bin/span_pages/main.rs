@@ -65,7 +65,10 @@ fn main() -> Result<()> {
 
 /// Splits streams into pages, each with as many rows as fit.
 fn pages(streams: &[RowColumns]) -> Vec<Vec<RunSlice<'_>>> {
-    let (mut out, mut page, mut bytes, mut rows) = (Vec::new(), Vec::new(), 0, 0);
+    let mut out = Vec::new();
+    let mut page = Vec::new();
+    let mut bytes = 0;
+    let mut rows = 0;
     for stream in streams {
         let mut start = 0;
         while start < stream.len() {
@@ -89,8 +92,13 @@ fn pages(streams: &[RowColumns]) -> Vec<Vec<RunSlice<'_>>> {
 
 /// Seals and scans all pages, and prints sizes and times per span.
 fn measure(traces: &[Trace], streams: &[RowColumns], encoding: BodyEncoding) -> Result<()> {
-    let (mut rows, mut runs, mut stored, mut column_bytes) = (0, 0, 0, [0u64; COLUMNS.len()]);
-    let (mut seal, mut read, mut sealed_pages) = (0.0, [0.0; 2], Vec::new());
+    let mut rows = 0;
+    let mut runs = 0;
+    let mut stored = 0;
+    let mut column_bytes = [0u64; COLUMNS.len()];
+    let mut seal = 0.0;
+    let mut read = [0.0; 2];
+    let mut sealed_pages = Vec::new();
     let pages = pages(streams);
     for slices in &pages {
         let mut last = None;
@@ -129,7 +137,11 @@ fn look_up(traces: &[Trace], pages: &[SealedPage]) -> Result<()> {
     let ids_only = Projection { body: false, metadata: false };
     let bodies = Projection { body: true, metadata: false };
     for (name, projection) in [("all", Projection::ALL), ("bodies", bodies), ("no bodies", ids_only)] {
-        let (mut seconds, mut needed_bytes, mut page_scans, mut found, mut spans) = (0.0, 0, 0, 0, 0);
+        let mut seconds = 0.0;
+        let mut needed_bytes = 0;
+        let mut page_scans = 0;
+        let mut found = 0;
+        let mut spans = 0;
         for trace in traces.iter().step_by(traces.len() / 20) {
             let Some(first) = trace.first() else { continue };
             let request =

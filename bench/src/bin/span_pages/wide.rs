@@ -44,7 +44,8 @@ fn service_name(service: usize) -> String {
 
 /// Name and attributes of an HTTP span for a request to `service`.
 fn http(random: &mut Random, service: usize) -> (String, Vec<(String, Value)>) {
-    let (method, route) = (METHODS[random.below(6) / 4], ROUTES[(service + random.below(3)) % ROUTES.len()]);
+    let method = METHODS[random.below(6) / 4];
+    let route = ROUTES[(service + random.below(3)) % ROUTES.len()];
     let path = route.replace("{id}", &random.below(100_000).to_string());
     let status = if random.below(40) == 0 { 503 } else { 200 };
     let attributes = vec![

@@ -34,7 +34,8 @@ pub async fn run(program: &Path, spans_per_second: usize, minutes: usize) -> Res
         "s", "spans/s", "CPU, cores", "memory, MB", "searches", "ms/search"
     );
     let server = crate::start(Kind::Trefoil, program).await?;
-    let (progress, started) = (Progress::default(), Instant::now());
+    let progress = Progress::default();
+    let started = Instant::now();
     let end = started + Duration::from_secs(minutes as u64 * 60);
     tokio::select! {
         sent = send(&server, &progress, spans_per_second, end) => sent?,
@@ -51,7 +52,8 @@ fn now_ns() -> Result<i64> {
 
 /// Sends batches at the times when they are due, until `end`.
 async fn send(server: &Server, progress: &Progress, spans_per_second: usize, end: Instant) -> Result<()> {
-    let (started, mut sent) = (Instant::now(), 0);
+    let started = Instant::now();
+    let mut sent = 0;
     for seed in 0.. {
         let due = started + Duration::from_secs_f64(sent as f64 / spans_per_second as f64);
         if due >= end {
@@ -72,7 +74,8 @@ async fn send(server: &Server, progress: &Progress, spans_per_second: usize, end
 /// Runs one query after the other.
 async fn search(server: &Server, progress: &Progress) -> Result<()> {
     for query in QUERIES.iter().cycle() {
-        let (asked, now) = (Instant::now(), now_ns()? / SECOND_NS);
+        let asked = Instant::now();
+        let now = now_ns()? / SECOND_NS;
         query.ask(server, (now - SEARCHED_SECONDS, now)).await?;
         progress.searches.fetch_add(1, Relaxed);
         progress.search_ms.fetch_add(asked.elapsed().as_millis() as usize, Relaxed);
@@ -93,7 +96,8 @@ async fn report(server: &Server, progress: &Progress, started: Instant) -> Resul
 
 fn print(progress: &Progress, started: Instant, before: &Usage, now: &Usage) {
     let spans = progress.spans.swap(0, Relaxed) as f64 / REPORT.as_secs_f64();
-    let (searches, search_ms) = (progress.searches.swap(0, Relaxed), progress.search_ms.swap(0, Relaxed));
+    let searches = progress.searches.swap(0, Relaxed);
+    let search_ms = progress.search_ms.swap(0, Relaxed);
     println!(
         "{:>8}{spans:>14.0}{:>12.2}{:>12.0}{searches:>12}{:>14}",
         started.elapsed().as_secs(),

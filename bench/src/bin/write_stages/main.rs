@@ -71,7 +71,8 @@ fn main() -> Result<()> {
 /// Writes push bodies to a file and starts another process that measures them.
 fn generate(options: &Options) -> Result<()> {
     let corpus = corpus::generate(options.mb << 20, options.streams);
-    let (raw_bytes, lines) = (corpus.raw_bytes(), corpus.line_count());
+    let raw_bytes = corpus.raw_bytes();
+    let lines = corpus.line_count();
     let dir = tempfile::tempdir()?;
     let file = dir.path().join("bodies");
     let mut out = BufWriter::new(File::create(&file)?);
@@ -112,7 +113,8 @@ async fn measure(options: &Options, file: &Path) -> Result<()> {
 }
 
 fn next_body(bodies: &mut impl Read) -> Result<Option<Vec<u8>>> {
-    let (mut length, mut byte) = (Vec::new(), [0]);
+    let mut length = Vec::new();
+    let mut byte = [0];
     while bodies.read(&mut byte)? == 1 {
         length.push(byte[0]);
         if byte[0] < 0x80 {

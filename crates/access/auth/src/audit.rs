@@ -36,7 +36,8 @@ impl Change {
         let time = |ts_ns: i64| if ts_ns == i64::MIN { "the beginning".to_owned() } else { rfc3339(ts_ns) };
         let queries: Vec<String> =
             queries.iter().map(|(signal, query)| format!("{} {query}", signal.name())).collect();
-        let (start, end) = (time(range.start_ns), time(range.end_ns));
+        let start = time(range.start_ns);
+        let end = time(range.end_ns);
         Self(format!("delete request {id}: {} from {start} to {end}", queries.join(", ")))
     }
 }

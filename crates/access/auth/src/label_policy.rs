@@ -21,7 +21,8 @@ const BYTES_MAX: usize = 32 << 10;
 /// sends it when it has failed to find the policy.
 pub fn parse(values: &[&[u8]]) -> Result<BTreeMap<Tenant, Restriction>> {
     let entries = || values.iter().flat_map(|value| value.split(|byte| *byte == b','));
-    let (count, bytes) = (entries().count(), values.iter().map(|value| value.len()).sum::<usize>());
+    let count = entries().count();
+    let bytes = values.iter().map(|value| value.len()).sum::<usize>();
     if count > ENTRIES_MAX || bytes > BYTES_MAX {
         return Err(Error::invalid(format!(
             "it has {count} entries in {bytes} bytes, but the limits are {ENTRIES_MAX} entries and {BYTES_MAX} bytes; \

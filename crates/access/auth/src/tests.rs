@@ -107,7 +107,8 @@ fn a_person_has_the_highest_role_of_each_tenant() {
 
 #[test]
 fn only_unrestricted_admins_of_all_tenants_administer_the_server() {
-    let (admin, all) = (user(&[VIEWER_OF_A, SERVER_ADMIN]), Policy::unrestricted());
+    let admin = user(&[VIEWER_OF_A, SERVER_ADMIN]);
+    let all = Policy::unrestricted();
     for (principal, expected) in [
         (personal(&admin, &[], &all), (true, true)),
         (personal(&admin, &[tenant("a")], &all), (false, false)),
@@ -124,7 +125,8 @@ fn only_unrestricted_admins_of_all_tenants_administer_the_server() {
 
 #[test]
 fn a_personal_token_gets_no_tenant_that_its_owner_lacks() {
-    let (ann, all) = (user(&[VIEWER_OF_A, EDITOR_OF_B]), Policy::unrestricted());
+    let ann = user(&[VIEWER_OF_A, EDITOR_OF_B]);
+    let all = Policy::unrestricted();
     assert_eq!(personal(&ann, &[], &all).tenants(), ["a", "b"].map(tenant));
     let token = personal(&ann, &["b", "c"].map(tenant), &all);
     assert_eq!((token.tenants(), token.role(&tenant("b"))), (vec![tenant("b")], Some(Role::Editor)));

@@ -315,7 +315,8 @@ impl Entries {
     pub(crate) fn set_account(&self, edits: &mut Edits, account: &Arc<Account>) {
         // `renamed` collects the account ids that the same LDAP entry had under earlier names.
         // `has_predecessor` is set if the id of `account` is already stored with another fingerprint.
-        let (mut renamed, mut has_predecessor) = (BTreeSet::new(), false);
+        let mut renamed = BTreeSet::new();
+        let mut has_predecessor = false;
         for entry in self.after(edits) {
             if let Entry::Account(old) = entry {
                 has_predecessor |= old.id == account.id && old.fingerprint != account.fingerprint;

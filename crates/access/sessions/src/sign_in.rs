@@ -272,7 +272,8 @@ impl SignIn {
         let Profile { subject, name, mut groups, .. } = profile;
         groups.sort_unstable();
         groups.dedup();
-        let (people, mut unbound_bytes) = (self.people(), 0);
+        let people = self.people();
+        let mut unbound_bytes = 0;
         groups.retain(|group| {
             let is_bound = people.bound_groups.contains(group);
             unbound_bytes += if is_bound { 0 } else { group.len() };
@@ -284,8 +285,10 @@ impl SignIn {
 
     /// The account of a person whom the provider has just confirmed.
     fn account(&self, method: SignInMethod, profile: Profile) -> Account {
-        let (fingerprint, warning) = (profile.fingerprint.clone(), profile.warning.clone());
-        let (person, now_ns) = (self.person(method, profile), self.clock.now_ns());
+        let fingerprint = profile.fingerprint.clone();
+        let warning = profile.warning.clone();
+        let person = self.person(method, profile);
+        let now_ns = self.clock.now_ns();
         Account {
             id: Account::id_of(&person),
             person,

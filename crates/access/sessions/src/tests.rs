@@ -47,7 +47,8 @@ struct Cluster {
 
 impl Cluster {
     fn new(sign_in: Value) -> Self {
-        let (bucket, clock) = (Bucket::faulty_memory(&Default::default(), 0), Clock::manual(START_NS));
+        let bucket = Bucket::faulty_memory(&Default::default(), 0);
+        let clock = Clock::manual(START_NS);
         bucket.set_clock(clock.clone());
         Self { config: config(sign_in), bucket, clock, registry: Registry::default() }
     }

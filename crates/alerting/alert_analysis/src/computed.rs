@@ -29,7 +29,8 @@ impl ComputedMetrics for Analyzer {
                 Computation::Durations => Messages::Ignored,
                 Computation::Findings => return self.finding_samples(engines, scope, time_ns).await,
             };
-            let (reader, mut samples) = (self.reader(engines, scope), Vec::new());
+            let reader = self.reader(engines, scope);
+            let mut samples = Vec::new();
             for ServiceRequests { service, source, count, failed, seconds } in
                 reader.service_requests(TimeRange::new(time_ns - WINDOW_NS, time_ns), messages).await?
             {

@@ -161,7 +161,8 @@ impl Question {
 /// about the service, and the log lines or traces behind the alert. The link to the lines or traces is
 /// preferred.
 pub(crate) fn annotations(about_service: (String, String), rows: (String, String)) -> Vec<(String, String)> {
-    let ((sentences, service_url), (rows, rows_url)) = (about_service, rows);
+    let (sentences, service_url) = about_service;
+    let (rows, rows_url) = rows;
     let url = if rows.is_empty() || rows_url.is_empty() { service_url } else { rows_url };
     let texts: Vec<_> = [sentences, rows].into_iter().filter(|text| !text.is_empty()).collect();
     if texts.is_empty() {

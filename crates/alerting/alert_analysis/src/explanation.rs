@@ -49,7 +49,8 @@ pub(crate) async fn explain(
 ) -> Vec<Explanation> {
     let Evaluation { engines, scope, group, data_ns, .. } = evaluation;
     let mut cases = Vec::from_iter(alerts.iter().map(|alert| {
-        let (rule, result) = (&group.rules[alert.rule], alert.result_labels.as_ref());
+        let rule = &group.rules[alert.rule];
+        let result = alert.result_labels.as_ref();
         let question =
             result.and_then(|result| Question::new(&rule.expression, result, &alert.labels, scope.window_ns));
         Case { evaluation, alert, rule, service: None, question }
@@ -59,7 +60,8 @@ pub(crate) async fn explain(
         timeout_at(halftime, ServiceGraph::read(engines, scope, *data_ns)),
         timeout_at(halftime, find_services(&mut cases)),
     );
-    let (graph, ()) = (found("calls", graph), found("service", services));
+    let graph = found("calls", graph);
+    let () = found("service", services);
     // The number of alerts that get evidence: all of them, or none if evidence is turned off.
     let wanted = if evaluation.evidence_rows > 0 { cases.len() } else { 0 };
     let needs_diagnosis = cases.iter().any(|case| {
@@ -76,7 +78,8 @@ pub(crate) async fn explain(
     let diagnosis = diagnosis.boxed().shared();
     let mut searches = Vec::with_capacity(wanted);
     for (at, case) in cases.iter().enumerate().take(wanted) {
-        let (diagnosis, graph) = (diagnosis.clone(), &graph);
+        let diagnosis = diagnosis.clone();
+        let graph = &graph;
         searches.push(async move {
             if at >= SEARCHES_MAX && Instant::now() + SEARCH_TIME_MIN > deadline {
                 return case.note_of_omission();
@@ -155,7 +158,8 @@ impl Case<'_> {
     /// The service failure that the alert reports; `None` unless the alert is about a single service that
     /// fails or does not respond.
     fn failure(&self, diagnosis: &OngoingFindings, graph: &ServiceGraph) -> Option<ServiceFailure> {
-        let (rule, service) = (self.rule, self.single_service()?);
+        let rule = self.rule;
+        let service = self.single_service()?;
         let (because_of, waits_for_cause) = match Statement::of(&rule.expression) {
             Statement::Fails => (diagnosis.causes_of(service, graph), rule.waits_for_cause),
             Statement::IsAway => (Vec::new(), false),
@@ -180,7 +184,8 @@ impl Case<'_> {
     ) -> Vec<(String, String)> {
         let Evaluation { engines, scope, external_url, .. } = self.evaluation;
         let about_service = async {
-            let (service, times) = (self.service.as_ref()?, self.times());
+            let service = self.service.as_ref()?;
+            let times = self.times();
             let labels = &SharedLabels::new(&self.alert.labels, Some(&self.rule.expression));
             let subject = Subject { service, labels, times, is_new_error: self.alert.error.is_some() };
             let (findings, diagnosis) =
@@ -206,8 +211,8 @@ impl Case<'_> {
         diagnosis: &OngoingFindings,
         Subject { service, labels, times, .. }: Subject<'_>,
     ) -> base::Result<String> {
-        let (Evaluation { engines, scope, .. }, queries) =
-            (self.evaluation, diagnosis.metric_queries(service));
+        let Evaluation { engines, scope, .. } = self.evaluation;
+        let queries = diagnosis.metric_queries(service);
         let label = labels.contradicted_by_series(engines, scope, &queries, times.recent()).await?;
         if let Some(cause) = diagnosis.quoted_cause(service)
             && (label.is_some() || !self.may_quote(&cause, labels).await?)
@@ -221,7 +226,8 @@ impl Case<'_> {
 
     /// Whether all data of the service `cause` agrees with the `labels` of the alert.
     async fn may_quote(&self, cause: &ServiceId, labels: &SharedLabels) -> base::Result<bool> {
-        let (Evaluation { engines, scope, data_ns, .. }, range) = (self.evaluation, self.times().recent());
+        let Evaluation { engines, scope, data_ns, .. } = self.evaluation;
+        let range = self.times().recent();
         let cause = Service::at(engines, scope, &cause.name, &cause.place, *data_ns).await?;
         let narrowing = labels.narrowing(engines, scope, &cause.streams()?, range).await?;
         Ok(narrowing.contradicted_label(engines, scope, &cause, range).await?.is_none())

@@ -41,7 +41,8 @@ pub(crate) fn narrowed(
     metadata: &[Matcher],
 ) -> Engines {
     engines.with_stores(PerSignal::new(|signal| -> Arc<dyn Select> {
-        let (store, matchers) = (engines.stores()[signal].clone(), matchers[signal].clone());
+        let store = engines.stores()[signal].clone();
+        let matchers = matchers[signal].clone();
         let metadata = match signal {
             Signal::Line => metadata.to_vec(),
             Signal::Sample | Signal::Span => Vec::new(),

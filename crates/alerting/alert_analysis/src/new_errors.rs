@@ -126,7 +126,8 @@ impl NewErrors {
     /// The errors that are new, or have returned after the owner of the rule resolved them.
     async fn read(&self, evaluation: &Evaluation, watch: &mut Watch) -> Result<Vec<News>> {
         let Evaluation { engines, scope, group, data_ns, .. } = evaluation;
-        let (reader, tenant) = (error_reader(engines, scope), &group.key.tenant);
+        let reader = error_reader(engines, scope);
+        let tenant = &group.key.tenant;
         let Some(store) = &self.marks else { return reader.news(watch, &Marks::new(), *data_ns).await };
         let store = store.of_team(engines.policy().selectors_id());
         let mut marks = store.list(tenant, Subject::Error).await?;

@@ -20,7 +20,8 @@ impl Analyzer {
     pub(crate) fn reader(&self, engines: &Engines, scope: &Scope) -> diagnosis_reader::Reader {
         let error_groups::Reader { stores, pool, clock, tenants, limits, memory, .. } =
             error_reader(engines, scope);
-        let (integrations, is_restricted) = (self.integrations.clone(), !engines.policy().is_unrestricted());
+        let integrations = self.integrations.clone();
+        let is_restricted = !engines.policy().is_unrestricted();
         let of_tenants =
             |lookup: &ChangeLookup| tenants.iter().flat_map(|tenant| lookup(tenant, is_restricted)).collect();
         let changes = self.changes.as_ref().map(of_tenants).unwrap_or_default();

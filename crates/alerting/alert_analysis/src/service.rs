@@ -187,7 +187,8 @@ impl Findings {
         if !service.is_single {
             return why_nothing_is_described(service);
         }
-        let (name, mut lines) = (&service.display_name, Vec::new());
+        let name = &service.display_name;
+        let mut lines = Vec::new();
         if let Some(share) = self.failed_share.filter(|share| *share >= 0.005) {
             let because = match self.because_of.as_slice() {
                 [] => String::new(),
@@ -215,7 +216,8 @@ impl Findings {
         if let Some(trace) = &self.trace {
             let kind =
                 if trace.services.iter().any(|(_, counts)| counts.errors > 0) { "failed" } else { "slow" };
-            let (seconds, id) = (trace.duration_ns as f64 / 1e9, base::hex::encode(&trace.id));
+            let seconds = trace.duration_ns as f64 / 1e9;
+            let id = base::hex::encode(&trace.id);
             let duration =
                 if seconds < 1.0 { format!("{:.0} ms", seconds * 1e3) } else { format!("{seconds:.1} s") };
             lines.push(format!("a {kind} trace of {duration}: {external_url}/ui/traces?id={id}"));
@@ -240,7 +242,8 @@ impl Findings {
 
 /// Link to the `page` of the UI with the result of `query`.
 pub(crate) fn page_url(external_url: &str, page: &str, query: &str, range: TimeRange) -> String {
-    let (from, to) = (range.start_ns / 1_000_000, range.end_ns / 1_000_000);
+    let from = range.start_ns / 1_000_000;
+    let to = range.end_ns / 1_000_000;
     format!("{external_url}/ui/{page}?q={}&from={from}&to={to}", url_encode(query))
 }
 
@@ -288,7 +291,8 @@ async fn grown_exception(
     service: &Service,
     times: FailureTimes,
 ) -> Result<Option<Exception>> {
-    let (engines, name) = (service.engines(engines)?, &service.id.name);
+    let engines = service.engines(engines)?;
+    let name = &service.id.name;
     let mut groups = analyzer.errors(&engines, scope, name, times.during()).await?.errors;
     groups.retain(|group| !group.kind.is_empty() && group.state != State::Ignored);
     if groups.is_empty() {

@@ -56,8 +56,9 @@ impl Fixture {
 
     /// Evaluates the group in `text` ten seconds after the start.
     async fn evaluate(&self, text: &str) -> GroupStatus {
-        let (pool, clock, store) =
-            (self.pool.clone(), Clock::manual(START * S), Arc::new(self.store.clone()));
+        let pool = self.pool.clone();
+        let clock = Clock::manual(START * S);
+        let store = Arc::new(self.store.clone());
         let stores = PerSignal::new(|_| -> Arc<dyn Select> { store.clone() });
         let environment = Environment {
             engines: Engines::new(stores, self.limits.clone().fixed(), pool.clone(), clock.clone()),
@@ -141,7 +142,8 @@ async fn each_alert_quotes_the_lines_of_its_result_whatever_labels_the_rule_sets
         let expr = "sum by (team) (count_over_time({job=\"gateway\"} | logfmt [5m])) > 0";
         let rule = serde_json::json!({"alert": "Denied", "expr": expr, "labels": {"team": label}});
         fixture.evaluate(&serde_json::json!({"name": "g", "rules": [rule]}).to_string()).await;
-        let (messages, mut quotes) = (std::mem::take(&mut *fixture.inbox.0.lock()), 0);
+        let messages = std::mem::take(&mut *fixture.inbox.0.lock());
+        let mut quotes = 0;
         assert_eq!(messages.len(), texts.len());
         for message in messages {
             let team = message.texts.labels.get("team").unwrap().strip_prefix(prefix).unwrap();
@@ -213,10 +215,8 @@ async fn alerts_on_metrics_say_why_their_service_fails() {
 #[tokio::test]
 async fn evidence_and_causes_are_those_of_the_alerts_own_service() {
     let fixture = Fixture::new();
-    let (mut batch, error) = (
-        BatchBuilder::new(Tenant::single(), Signal::Line, 0),
-        Labels::from_pairs([(model::DETECTED_LEVEL, "error")]),
-    );
+    let mut batch = BatchBuilder::new(Tenant::single(), Signal::Line, 0);
+    let error = Labels::from_pairs([(model::DETECTED_LEVEL, "error")]);
     let row = |second: i64, text: &'static str| RowRef {
         ts_ns: (START + second) * S,
         body: text.as_bytes(),

@@ -290,7 +290,9 @@ impl GroupState {
         records: impl Iterator<Item = (RuleId, AlertId, &'a Record)>,
         bytes_max: usize,
     ) -> Vec<Self> {
-        let (mut parts, mut part, mut bytes) = (Vec::new(), Self::new(self.header.clone()), 0);
+        let mut parts = Vec::new();
+        let mut part = Self::new(self.header.clone());
+        let mut bytes = 0;
         for (rule, id, record) in records {
             if bytes > bytes_max {
                 parts.push(std::mem::replace(&mut part, Self::new(self.header.clone())));

@@ -63,7 +63,8 @@ impl GroupId {
     pub fn from_key(receiver: &str, key: &str, labels: &Labels) -> Option<Self> {
         // The key lists the group's labels in sorted order. So strip the alert's labels from the end of the key, last label
         // first; each one that matches belongs to the group.
-        let (mut rest, mut pairs) = (key.strip_suffix('}')?, Vec::new());
+        let mut rest = key.strip_suffix('}')?;
+        let mut pairs = Vec::new();
         for pair in labels.iter().collect::<Vec<_>>().into_iter().rev() {
             let text = Labels::from_pairs([pair]).to_string();
             let before = rest.strip_suffix(text.strip_prefix('{')?.strip_suffix('}')?);
@@ -366,8 +367,8 @@ impl Dispatcher {
     /// Adds an empty group, with the memory for its `first` alert.
     fn add_group(&mut self, id: GroupId, route: &Route, first: &Alert) -> Result<()> {
         let limits = self.quotas.limits(&self.tenant);
-        let (limit, count) =
-            (limit!(limits.alertmanager_max_dispatcher_aggregation_groups), self.groups.len());
+        let limit = limit!(limits.alertmanager_max_dispatcher_aggregation_groups);
+        let count = self.groups.len();
         self.quotas.check(
             &self.tenant,
             ObjectKind::Alert,
@@ -445,7 +446,8 @@ impl Dispatcher {
                 group.has_been_notified = true;
                 let alerts = group.alerts.values().cloned().collect();
                 let departed = group.departed.values().cloned().collect();
-                let (route, topic) = (group.route.clone(), group.topic);
+                let route = group.route.clone();
+                let topic = group.topic;
                 due.push(DueGroup {
                     id: GroupId::clone(&id),
                     route,

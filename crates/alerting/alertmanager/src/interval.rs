@@ -68,9 +68,11 @@ impl TimeInterval {
     /// [`base::ErrorKind::Invalid`] with the value that cannot be read.
     pub fn parse(config: &TimeIntervalConfig) -> Result<Self> {
         let minutes = config.times.iter().map(|range| {
-            let (start, end) = (minute(&range.start_time)?, minute(&range.end_time)?);
+            let start = minute(&range.start_time)?;
+            let end = minute(&range.end_time)?;
             if start >= end {
-                let (start, end) = (&range.start_time, &range.end_time);
+                let start = &range.start_time;
+                let end = &range.end_time;
                 return Err(Error::invalid(format!("start time {start} must be before end time {end}")));
             }
             Ok((start, end))
@@ -149,7 +151,8 @@ pub fn range(text: &str, names: &[&str], first: i32) -> Result<RangeInclusive<i3
         name.and_then(|at| i32::try_from(at).ok()).map(|at| at + first).or_else(|| text.parse().ok())
     };
     let (start, end) = text.split_once(':').unwrap_or((text, text));
-    let (start, end) = (value(start).ok_or_else(invalid)?, value(end).ok_or_else(invalid)?);
+    let start = value(start).ok_or_else(invalid)?;
+    let end = value(end).ok_or_else(invalid)?;
     // Negative days count from the end of the month, so `25:-1` is valid. Only bounds with the same sign can
     // be compared.
     let is_empty = start > end && (start < 0) == (end < 0);

@@ -66,7 +66,8 @@ fn regex_bytes(pattern: &str) -> usize {
     let once = pattern.len() * 60 + (count(".") + count("[^")) * 800 + (count("\\p") + count("\\P")) * 45_000;
     // Repetitions of groups can nest, so their counts are multiplied. Of all other repetitions, only the
     // largest count is used.
-    let (mut of_groups, mut of_others) = (1_usize, 1);
+    let mut of_groups = 1_usize;
+    let mut of_others = 1;
     for (at, _) in pattern.match_indices('{') {
         let bounds = pattern[at + 1..].split(['{', '}']).next().unwrap_or_default().split(',');
         let times = bounds.filter_map(|bound| bound.parse().ok()).fold(1, usize::max);
@@ -82,7 +83,8 @@ fn regex_bytes(pattern: &str) -> usize {
 /// Returns a stateful predicate, for `split` or `find`, that matches `separator` outside double quotes. A
 /// closing quote counts as outside, and an opening quote does not.
 fn unquoted(separator: char) -> impl FnMut(char) -> bool {
-    let (mut is_quoted, mut is_escaped) = (false, false);
+    let mut is_quoted = false;
+    let mut is_escaped = false;
     move |c| {
         is_quoted ^= c == '"' && !is_escaped;
         is_escaped = c == '\\' && is_quoted && !is_escaped;

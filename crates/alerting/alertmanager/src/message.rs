@@ -149,8 +149,9 @@ impl Templates {
         }
         let mut template = Template::parse("", text, FUNCTIONS)?;
         template.add_definitions(&self.0);
-        let (clock, mut regexes, mut out) =
-            (Clock::manual(message.now_ns), Regexes::default(), String::new());
+        let clock = Clock::manual(message.now_ns);
+        let mut regexes = Regexes::default();
+        let mut out = String::new();
         let context = Context {
             // A notification has no log line, so this field is reused to tell template functions the markup.
             line: markup.name(),

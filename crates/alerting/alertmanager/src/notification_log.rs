@@ -179,7 +179,8 @@ impl KnownAlert {
     fn of(alert: &Alert) -> Self {
         let Alert { labels, annotations, starts_ns, generator_url, failure, provenance, reading, .. } =
             alert.clone();
-        let (valid_ns, record) = (alert.valid_ns(), None);
+        let valid_ns = alert.valid_ns();
+        let record = None;
         Self { labels, annotations, starts_ns, valid_ns, generator_url, failure, provenance, reading, record }
     }
 
@@ -336,7 +337,8 @@ pub async fn read(
     charge: Charge,
 ) -> Result<(NotificationLog, Vec<String>)> {
     let range = TimeRange::new(now_ns - RETENTION_NS, now_ns.saturating_add(1));
-    let (is_sent, partial) = (OwnStream::SentNotifications.matcher()?, PartialResponse::default());
+    let is_sent = OwnStream::SentNotifications.matcher()?;
+    let partial = PartialResponse::default();
     let selection = selection(tenant, range, is_sent, Direction::Forward);
     let mut runs = select.select(Selection { completeness: partial.completeness(), ..selection });
     let mut log = NotificationLog::new(charge);
@@ -377,7 +379,9 @@ pub async fn newest<T: Send>(
     let selection = selection(tenant, range, any, Direction::Backward);
     let mut runs = select.select(Selection { limit_hint: Some(limit), ..selection });
     // `newest` is sorted newest first, and `serial` keeps entries with the same time apart.
-    let (mut newest, mut serial, mut failure) = (BTreeMap::new(), 0_u64, None);
+    let mut newest = BTreeMap::new();
+    let mut serial = 0_u64;
+    let mut failure = None;
     while let Some(run) = runs.next().await {
         let run = run?;
         let mut add = |sent_ns, notification| {
@@ -450,7 +454,8 @@ fn selection(tenant: &Tenant, range: TimeRange, matcher: Matcher, direction: Dir
 async fn parse(run: &Run, visit: &mut (dyn FnMut(i64, Notification) + Send)) {
     let mut rows = run.rows.rows().peekable();
     while rows.peek().is_some() {
-        let (mut lines, mut bytes) = (Vec::new(), 0);
+        let mut lines = Vec::new();
+        let mut bytes = 0;
         while bytes < PARSE_BYTES
             && let Some(row) = rows.next()
         {

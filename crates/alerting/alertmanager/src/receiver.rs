@@ -335,7 +335,8 @@ impl Integration {
         Box::pin(async move {
             self.check_usable()?;
             let format = &Formatter::new(templates, message, self.receiver.markup());
-            let (client, firewall) = (&clients.get(&self.client)?, &clients.firewall);
+            let client = &clients.get(&self.client)?;
+            let firewall = &clients.firewall;
             Ok(self.receiver.notify(Delivery { format, client, firewall, memory, formatted }).await?.summary)
         })
     }

@@ -125,7 +125,8 @@ impl Route {
 
     /// Sets [`Route::ordinal`] in the whole tree below this root.
     pub(crate) fn set_ordinals(&mut self) {
-        let (mut counts, mut nodes) = (BTreeMap::new(), vec![self]);
+        let mut counts = BTreeMap::new();
+        let mut nodes = vec![self];
         while let Some(Self { key, receiver, ordinal, routes, .. }) = nodes.pop() {
             let count = counts.entry((&*key, &*receiver)).or_insert(0);
             *ordinal = *count;

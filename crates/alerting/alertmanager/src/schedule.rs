@@ -140,7 +140,8 @@ impl Schedule {
         start_ns: i64,
         end_ns: i64,
     ) -> Vec<Shift> {
-        let (mut shifts, mut taken) = (Vec::new(), Periods::default());
+        let mut shifts = Vec::new();
+        let mut taken = Periods::default();
         // The last override wins, so each override gets only the time that later overrides do not cover.
         let overrides: Vec<_> = overrides
             .into_iter()
@@ -149,7 +150,8 @@ impl Schedule {
         for peers in overrides.chunk_by(|one, next| one.level.is_some() && one.level == next.level).rev() {
             for entry in peers {
                 let Override { starts_ns, ends_ns, .. } = **entry;
-                let (person, override_id) = (entry.person.as_str().into(), entry.id.clone());
+                let person = entry.person.as_str().into();
+                let override_id = entry.id.clone();
                 taken.add_free_parts(&Shift { person, starts_ns, ends_ns, override_id }, &mut shifts);
             }
             peers.iter().for_each(|entry| taken.insert(entry.starts_ns, entry.ends_ns));

@@ -80,7 +80,8 @@ impl State {
 impl AlertmanagerService {
     /// Creates the service. Tenants without a configuration of their own use `fallback`.
     pub fn new(environment: Environment, fallback: Setup) -> Self {
-        let (tenants, unread) = (BTreeMap::new(), BTreeSet::new());
+        let tenants = BTreeMap::new();
+        let unread = BTreeSet::new();
         let started_ns = environment.clock.now_ns();
         let state = State {
             fallback: Arc::new(fallback),

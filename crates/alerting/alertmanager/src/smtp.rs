@@ -240,7 +240,8 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Session<S> {
     /// offers no authentication.
     async fn authenticate(&mut self, credentials: &Credentials) -> Result<()> {
         let Credentials { username, password, secret, identity } = credentials;
-        let (password, secret) = (password.reveal(), secret.reveal());
+        let password = password.reveal();
+        let secret = secret.reveal();
         let words = self.extensions.iter().map(|line| line.to_uppercase());
         let offered = words.filter_map(|line| line.strip_prefix("AUTH").map(|rest| rest.replace('=', " ")));
         let offered = offered.collect::<String>();

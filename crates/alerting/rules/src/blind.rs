@@ -155,8 +155,8 @@ impl QueryWatch {
     ) -> BoxFuture<'a, Result<()>> {
         Box::pin(async move {
             self.next_ns = check.now_ns + UNEXPLAINED_SILENCE_NS_MIN;
-            let (selectors, mut next_ns) =
-                (selector::all_of(language, query)?, check.now_ns + SILENCE_NS_MIN);
+            let selectors = selector::all_of(language, query)?;
+            let mut next_ns = check.now_ns + SILENCE_NS_MIN;
             self.selectors.resize_with(selectors.len(), Default::default);
             for (selector, watches) in selectors.iter().zip(&mut self.selectors) {
                 // A rule that waits for a rare error seldom matches, but it is also blind if its label, its
@@ -194,7 +194,8 @@ impl SelectorWatch {
     }
 
     async fn update(&mut self, selector: &Selector, proof: Proof, check: Check<'_>) -> Result<()> {
-        let (reader, now_ns) = (Reader { engines: check.engines, scope: check.scope }, check.now_ns);
+        let reader = Reader { engines: check.engines, scope: check.scope };
+        let now_ns = check.now_ns;
         let found_ns = match self.searched_ns.filter(|ns| (0..HOUR_NS).contains(&(now_ns - ns))) {
             // The overlap finds rows that arrive late.
             Some(ns) => {
@@ -233,8 +234,8 @@ async fn search_last_match_ns(reader: Reader<'_>, selector: &Selector, now_ns: i
 
 /// Decides what the silence since `last_ns` means. The cheap checks for a harmless silence run first.
 async fn examine(selector: &Selector, proof: Proof, last_ns: i64, check: Check<'_>) -> Result<Verdict> {
-    let (reader, silence_ns) =
-        (Reader { engines: check.engines, scope: check.scope }, check.now_ns - last_ns);
+    let reader = Reader { engines: check.engines, scope: check.scope };
+    let silence_ns = check.now_ns - last_ns;
     let mut pauses = Pauses::default();
     for length_ns in [HOUR_NS, DAY_NS] {
         let Some(read) = Pauses::read(reader, &selector.presence(), last_ns, length_ns).await? else {

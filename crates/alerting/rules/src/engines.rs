@@ -271,7 +271,8 @@ impl Engines {
                         }
                     }
                     Syntax::TraceQl(expr) => {
-                        let (tenants, range_ns) = (scope.tenants.clone(), scope.window_ns);
+                        let tenants = scope.tenants.clone();
+                        let range_ns = scope.window_ns;
                         let request =
                             SpanMetricsRequest { tenants, expr: expr.as_ref().clone(), steps, range_ns };
                         let series = engines.traces.metrics(request, &limits).await?.series;
@@ -352,7 +353,9 @@ impl Engines {
     }
 
     fn promql_query(&self, scope: &Scope, expression: &Expression, expr: &Expr, steps: Steps) -> MetricQuery {
-        let (tenants, text, lookback_ns) = (scope.tenants.clone(), expression.text.clone(), self.lookback_ns);
+        let tenants = scope.tenants.clone();
+        let text = expression.text.clone();
+        let lookback_ns = self.lookback_ns;
         MetricQuery { tenants, text, expr: expr.clone(), steps, instant: false, lookback_ns }
     }
 

@@ -281,7 +281,8 @@ impl GroupEvaluator {
     }
 
     fn interval_warning(&self) -> Option<String> {
-        let (own, used) = (Period(self.group.interval_ns), Period(self.interval_ns));
+        let own = Period(self.group.interval_ns);
+        let used = Period(self.interval_ns);
         (own != used).then(|| {
             format!("the group is evaluated every {used} instead of {own}, because of ruler_min_rule_evaluation_interval")
         })
@@ -356,7 +357,8 @@ impl GroupEvaluator {
     /// Runs the evaluation at `due_ns`, with state restoration before it and catch-up and blind rule checks
     /// after it. The evaluations from `expected_ns` until `due_ns` were missed.
     pub(crate) async fn run_turn(&mut self, schedule: Schedule, expected_ns: i64, due_ns: i64) {
-        let (repeater, interval_ns) = (self.repeat_alerts(), schedule.interval_ns());
+        let repeater = self.repeat_alerts();
+        let interval_ns = schedule.interval_ns();
         let turn = async {
             let awake_ns = self.environment.stops.awake_since_ns(self.environment.clock.now_ns());
             if self.previous_ns.is_some() {
@@ -388,7 +390,8 @@ impl GroupEvaluator {
             let started = Instant::now();
             self.begin_reading();
             let group = self.group.clone();
-            let (mut statuses, mut stored) = (Vec::with_capacity(group.rules.len()), Ok(()));
+            let mut statuses = Vec::with_capacity(group.rules.len());
+            let mut stored = Ok(());
             let frozen_elsewhere = self.frozen_elsewhere(ts_ns).await;
             for (at, rule) in group.rules.iter().enumerate() {
                 let written = self.write_inputs_of(rule, &mut stored).await;
@@ -433,9 +436,11 @@ impl GroupEvaluator {
         frozen_elsewhere: &FrozenRules,
         ts_ns: i64,
     ) -> RuleStatus {
-        let (environment, share) = (self.environment.clone(), self.share.clone());
+        let environment = self.environment.clone();
+        let share = self.share.clone();
         let _permit = environment.shares.evaluation(&share).await;
-        let (started, was_importing) = (Instant::now(), self.is_importing());
+        let started = Instant::now();
+        let was_importing = self.is_importing();
         let frozen = self.frozen_beside(at, frozen_elsewhere, ts_ns);
         let (frozen_input, depth) = self.frozen_input(rule, &frozen).unzip();
         let found = match (written, rule.expression.new_error_matchers()) {
@@ -559,7 +564,8 @@ impl GroupEvaluator {
 
     /// Writes `samples` in place of the series of the rule at the position `at`.
     fn record(&mut self, at: usize, rule: &ParsedRule, samples: Vec<ResultSample>, ts_ns: i64) {
-        let (reading, data_ns) = (self.reading_of(rule), self.data_ns(ts_ns));
+        let reading = self.reading_of(rule);
+        let data_ns = self.data_ns(ts_ns);
         let Some(state) = self.rules.get_mut(at) else { return };
         self.environment.record(
             &mut self.recorder,

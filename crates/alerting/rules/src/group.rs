@@ -249,7 +249,9 @@ impl Group {
         let interval_ns = definition.interval.map_or(defaults.interval_ns, |interval| interval.ns());
         // Samples have a resolution of a millisecond.
         let interval_ns = interval_ns.max(1_000_000);
-        let (status, erasures, has_erasure) = (Mutex::default(), OnceLock::new(), Notify::new());
+        let status = Mutex::default();
+        let erasures = OnceLock::new();
+        let has_erasure = Notify::new();
         Ok(Self {
             key,
             definition,

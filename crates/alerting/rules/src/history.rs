@@ -37,7 +37,8 @@ pub fn alert_periods(
     times_ns: &[i64],
     series: &[MetricSeries],
 ) -> Result<Vec<AlertPeriod>> {
-    let (limits, mut memory) = (Limits::default(), ByteBudget::unbounded("replay").lease(0)?);
+    let limits = Limits::default();
+    let mut memory = ByteBudget::unbounded("replay").lease(0)?;
     let size = limit!(limits.ruler_max_alert_size_bytes, bytes);
     alert_periods_within(rule, times_ns, series, size, Duration::MAX, &mut memory)
 }
@@ -53,9 +54,11 @@ pub(crate) fn alert_periods_within(
 ) -> Result<Vec<AlertPeriod>> {
     let started = Instant::now();
     let Some(templates) = &rule.templates else { return Ok(Vec::new()) };
-    let (mut tracker, mut queries, external) =
-        (AlertTracker::default(), QueryResults::default(), External::default());
-    let (mut current, mut ended) = (BTreeMap::<Labels, AlertPeriod>::new(), Vec::new());
+    let mut tracker = AlertTracker::default();
+    let mut queries = QueryResults::default();
+    let external = External::default();
+    let mut current = BTreeMap::<Labels, AlertPeriod>::new();
+    let mut ended = Vec::new();
     // The index of the next point of each series. The times ascend, so each series is scanned only once.
     let mut positions = vec![0; series.len()];
     for ts_ns in times_ns {

@@ -169,7 +169,8 @@ mod tests {
 
     #[test]
     fn the_series_of_a_group_outlive_its_change_and_end_with_it() {
-        let (registry, tenant) = (Registry::default(), Tenant::single());
+        let registry = Registry::default();
+        let tenant = Tenant::single();
         let share = Shares::new(1).of(&tenant);
         let key = GroupKey {
             tenant,

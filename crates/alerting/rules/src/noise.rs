@@ -62,7 +62,8 @@ pub fn noise<'a>(
             projection: Projection { body: true, metadata: false },
             ..Selection::new(tenant.clone(), Signal::Line, range, memory.clone())
         });
-        let (mut changes, mut names) = (Vec::<Change>::new(), HashMap::<u64, String>::new());
+        let mut changes = Vec::<Change>::new();
+        let mut names = HashMap::<u64, String>::new();
         let mut lease = memory.lease(0)?;
         while let Some(run) = runs.next().await {
             let mut bytes = 0;

@@ -60,7 +60,8 @@ impl ObjectRules {
     /// Makes `ruler` evaluate the groups of exactly these objects. An invalid object (`None`) keeps its
     /// previous groups, so that a typo does not resolve alerts.
     pub fn apply(&mut self, ruler: &Ruler, tenant: &Tenant, objects: Vec<(String, Option<&[RuleGroup]>)>) {
-        let (mut old, mut wanted) = (std::mem::take(&mut self.0), Vec::new());
+        let mut old = std::mem::take(&mut self.0);
+        let mut wanted = Vec::new();
         for (object, groups) in objects {
             let groups = groups.map(<[_]>::to_vec).or_else(|| old.remove(&object)).unwrap_or_default();
             for group in &groups {

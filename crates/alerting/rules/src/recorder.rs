@@ -200,7 +200,8 @@ impl Recorder {
             });
             batch.add_rows(labels.as_ref(), rows);
         }
-        let (batch, append) = (batch.build(), self.append.clone());
+        let batch = batch.build();
+        let append = self.append.clone();
         let job = base::task::spawn_job("rule_results", async move {
             let ack = append.append(batch.clone()).await?;
             let rejected =

@@ -32,7 +32,8 @@ impl Records {
     /// rejects such an SLO, but a rule file cannot be rejected because of a group that was created through
     /// the API.
     pub fn shared_budget_warning(&self, rule: &Rule) -> Option<String> {
-        let (name, by_name) = (rule.labels.get(SLO)?, self.0.lock());
+        let name = rule.labels.get(SLO)?;
+        let by_name = self.0.lock();
         by_name.get(&rule.record)?.iter().find(|other| shares_budget(rule, &other.parsed().definition))?;
         Some(format!(
             "another group has an SLO named {name:?}, and both share one error budget; set another name"

@@ -14,8 +14,12 @@ pub fn regex_bytes(pattern: &[u8]) -> u64 {
     // `sum` is the estimate so far. `last` is the size of the last character, class or group, which a
     // following `{n,m}` multiplies. `outer` and `class_start` hold the value of `sum` at each open `(` and at
     // an open `[`.
-    let (mut outer, mut sum, mut last) = (Vec::new(), 0_u64, 0_u64);
-    let (mut previous, mut class_start, mut skipped_to) = (b' ', None, 0);
+    let mut outer = Vec::new();
+    let mut sum = 0_u64;
+    let mut last = 0_u64;
+    let mut previous = b' ';
+    let mut class_start = None;
+    let mut skipped_to = 0;
     for (at, &byte) in pattern.iter().enumerate() {
         if at < skipped_to {
             continue;

@@ -47,7 +47,8 @@ impl Ruler {
     ) -> BoxFuture<'a, Result<(Group, Lease)>> {
         Box::pin(async move {
             let draft = self.environment().shares.decode(tenant, text).await?;
-            let (limits, slos) = (self.engines().limits_of(tenant), draft.counts().slos as u64);
+            let limits = self.engines().limits_of(tenant);
+            let slos = draft.counts().slos as u64;
             let limit = limit!(limits.ruler_max_slos_per_tenant);
             self.environment().quotas.check(
                 tenant,
@@ -57,7 +58,9 @@ impl Ruler {
                 "the number of SLOs",
             )?;
             let key = GroupKey::new(tenant, origin, "", draft.name());
-            let (ruler, memory, owner) = (self.clone(), memory.clone(), caller.owner());
+            let ruler = self.clone();
+            let memory = memory.clone();
+            let owner = caller.owner();
             base::task::run_blocking(move || {
                 let lease = memory.lease(draft.size("").bytes)?;
                 Ok((ruler.parse(key, RuleGroup { owner, ..draft.check()? })?, lease))
@@ -92,13 +95,16 @@ impl Ruler {
             }
             let times: Vec<i64> = (0..count).map(|step| first_ns + step * step_ns).collect();
             let scope = Scope { tenants: group.source_tenants.clone(), window_ns: group.interval_ns };
-            let (mut periods, mut leases) = (Vec::new(), Vec::new());
+            let mut periods = Vec::new();
+            let mut leases = Vec::new();
             let engines = self.engines().restricted(group.definition.policy());
             let limits = engines.limits_of(&group.key.tenant);
             let size = limit!(limits.ruler_max_alert_size_bytes, bytes);
             for rule in group.rules.iter().filter(|rule| rule.definition.is_alert()) {
-                let (mut results, mut samples) = (BTreeMap::<Labels, MetricSeries>::new(), 0);
-                let (mut of_results, mut of_periods) = (memory.lease(0)?, memory.lease(0)?);
+                let mut results = BTreeMap::<Labels, MetricSeries>::new();
+                let mut samples = 0;
+                let mut of_results = memory.lease(0)?;
+                let mut of_periods = memory.lease(0)?;
                 for part in times.chunks(STEPS_AT_ONCE) {
                     let (Some(start_ns), Some(end_ns)) = (part.first(), part.last()) else { continue };
                     let steps = Steps { start_ns: *start_ns, end_ns: *end_ns, step_ns };
@@ -121,7 +127,8 @@ impl Ruler {
                         return Err(Error::new(ErrorKind::Limit, text));
                     }
                 }
-                let (rule, times) = (rule.clone(), times.clone());
+                let rule = rule.clone();
+                let times = times.clone();
                 let results: Vec<_> = results.into_values().collect();
                 let job = self.replay_pool.run(move || {
                     let _held = of_results;

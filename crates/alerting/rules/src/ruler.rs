@@ -216,9 +216,11 @@ impl Ruler {
     fn start(&self, group: Arc<Group>, mut previous: Option<GroupTask>) -> GroupTask {
         group.follow_erasures(&self.environment.shares.erasures);
         let (stop, stopped) = watch::channel(false);
-        let (environment, assignment) = (self.environment.clone(), self.assignment.clone());
+        let environment = self.environment.clone();
+        let assignment = self.assignment.clone();
         let evaluator = Arc::new(Mutex::new(None));
-        let (own_group, result) = (group.clone(), evaluator.clone());
+        let own_group = group.clone();
+        let result = evaluator.clone();
         // After a panic, the group restores its alerts from the store, as it does when the process starts.
         let task = base::task::spawn_restarting("rule_group", move || {
             let running = run(
@@ -332,8 +334,8 @@ impl Ruler {
                 || self.unknown_files.lock().may_have(key);
             return if is_loading { Ability::Loading } else { Ability::Lacking };
         };
-        let (status, interval_ns) =
-            (group.internal_status(), group.limited_interval_ns(&self.engines().limits_of(&key.tenant)));
+        let status = group.internal_status();
+        let interval_ns = group.limited_interval_ns(&self.engines().limits_of(&key.tenant));
         let overdue_ns =
             self.environment.clock.now_ns().saturating_sub(interval_ns.saturating_add(EVALUATION_NS_MAX));
         let is_frozen = status.rules.iter().any(|rule| rule.frozen_since_ns.is_some());

@@ -60,7 +60,8 @@ impl SpanSli {
 /// The SLO's own counters are missing for the time before it existed, and if another program makes the span metrics. Then the
 /// general span metrics are used instead, and a request is slow only if its whole bucket is above the threshold.
 pub(crate) fn span_rates(service: &str, latency: Option<Period>, range: Period) -> (String, String) {
-    let (service, range) = (quote(service), range.prometheus_text());
+    let service = quote(service);
+    let range = range.prometheus_text();
     let seconds = latency.map(|latency| (latency.ns() as f64 / 1e9).to_string()).unwrap_or_default();
     let slo_counter =
         |metric: &str| format!("sum(rate({metric}{{service={service}, latency=\"{seconds}\"}}[{range}]))");

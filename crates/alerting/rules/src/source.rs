@@ -163,7 +163,8 @@ fn read_file(path: &Path) -> Content {
 
 /// The groups of a file, or all its errors.
 fn parse(id: &FileId, content: &Content) -> Result<Vec<(GroupKey, RuleGroup)>> {
-    let (name, tenant) = (&id.name, id.tenant.clone().unwrap_or_else(Tenant::single));
+    let name = &id.name;
+    let tenant = id.tenant.clone().unwrap_or_else(Tenant::single);
     let file = parse_file(content.text()?).map_err(|errors| {
         let errors: Vec<_> = errors.iter().map(|error| format!("{name}:{error}")).collect();
         Error::invalid(format!("invalid rule file: {}", errors.join("\n")))

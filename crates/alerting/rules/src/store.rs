@@ -252,7 +252,8 @@ impl RuleStore {
         let (mut size, key, draft) =
             base::task::run_blocking(move || (draft.size(&key.namespace), key, draft)).await;
         size.bytes += owner.as_ref().map_or(0, |owner| owner.encode().len() as u64);
-        let (charge, ruler) = (admission.charge(size)?, self.ruler.clone());
+        let charge = admission.charge(size)?;
+        let ruler = self.ruler.clone();
         let parse = move || {
             let definition = RuleGroup { owner, ..draft.check()? };
             StoredGroup::new(Arc::new(ruler.parse(key, definition)?.with_charge(charge)), size)
@@ -269,8 +270,10 @@ impl RuleStore {
     }
 
     fn admission<'a>(&'a self, rules: &'a TenantRules, namespace: &'a str, name: &str) -> Admission<'a> {
-        let (tenant, limits) = (&rules.tenant, self.ruler.engines().limits_of(&rules.tenant));
-        let (quotas, index) = (&self.ruler.environment().quotas, rules.index.lock());
+        let tenant = &rules.tenant;
+        let limits = self.ruler.engines().limits_of(&rules.tenant);
+        let quotas = &self.ruler.environment().quotas;
+        let index = rules.index.lock();
         Admission { quotas, limits, tenant, namespace, totals: index.totals, old: index.get(namespace, name) }
     }
 

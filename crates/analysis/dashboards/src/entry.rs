@@ -29,7 +29,8 @@ pub struct Entry {
 impl Entry {
     /// Builds the entry for a document. This parses all of `content`, so call it on a blocking thread.
     pub fn new(name: &str, version: u64, content: &[u8]) -> Self {
-        let (summary, bytes) = (Summary::of(Json::of(content)), content.len() as u64);
+        let summary = Summary::of(Json::of(content));
+        let bytes = content.len() as u64;
         Self { name: name.to_owned(), summary, read_only: version == 0, version, bytes }
     }
 

@@ -129,7 +129,8 @@ async fn read_list(
 /// Drops each report that repeats its service's previous report shortly afterwards. A report without a timestamp is stored again when its
 /// client retries after a timeout.
 fn without_retries(oldest_first: impl Iterator<Item = Deployment>) -> Vec<Deployment> {
-    let (mut kept, mut last_of_service) = (Vec::<Deployment>::new(), HashMap::<_, usize>::new());
+    let mut kept = Vec::<Deployment>::new();
+    let mut last_of_service = HashMap::<_, usize>::new();
     for one in oldest_first {
         let service = (one.service.clone(), one.display_name.clone());
         if let Some(last) = last_of_service.get(&service).and_then(|at| kept.get_mut(*at))
@@ -175,7 +176,8 @@ async fn own_changes(
 async fn observed(querier: &dyn Querier, range: TimeRange, names: &[&str]) -> Result<VersionHistory> {
     let lookback_ns = range.length_ns().clamp(LOOKBACK_NS.0, LOOKBACK_NS.1);
     let slice_ns = SLICE_NS.max(range.length_ns() / SLICES_MAX);
-    let (mut history, mut lease) = (VersionHistory::default(), querier.memory().lease(0)?);
+    let mut history = VersionHistory::default();
+    let mut lease = querier.memory().lease(0)?;
     for source in &SOURCES {
         let mut matchers = source.matchers()?;
         if !names.is_empty() {
@@ -207,7 +209,8 @@ fn merged(mut reports: Vec<Deployment>, changes: Vec<VersionChange>) -> Vec<Depl
     }
     let mut unreported = Vec::new();
     for VersionChange { service, version, previous, at_ns } in changes {
-        let (key, time_ms) = ((service, version), at_ns / MS_NS);
+        let key = (service, version);
+        let time_ms = at_ns / MS_NS;
         let mut same = by_version.get_mut(&key).into_iter().flatten();
         if let Some(report) = same.find(|report| (report.time_ms - time_ms).abs() < PAUSE_NS / MS_NS) {
             report.previous = previous;

@@ -116,7 +116,8 @@ impl Route {
 
 impl LevelRule {
     fn new(parser: &Parser) -> Self {
-        let (field, prefixes) = (STATUS, STATUS_LEVELS);
+        let field = STATUS;
+        let prefixes = STATUS_LEVELS;
         let mut template =
             format!(r#"{{{{if or (ne .detected_level "unknown") (not .{field})}}}}{{{{.detected_level}}}}"#);
         for (prefix, level) in prefixes {

@@ -107,7 +107,8 @@ pub fn read<'a>(
 }
 
 async fn map_of(mut graph: Graph<'_>, service: &str, has_durations: bool) -> Result<ServiceMap> {
-    let (mut calls, mut notes) = (BTreeMap::<Connection, Calls>::new(), Notes::default());
+    let mut calls = BTreeMap::<Connection, Calls>::new();
+    let mut notes = Notes::default();
     let mut requests = graph.series(graph.rate("total", LABELS)).await?;
     requests.retain(|(_, rate)| *rate > 0.0);
     graph.name_databases(&requests, &mut notes).await?;
@@ -272,7 +273,8 @@ impl<'a> Graph<'a> {
     /// Fills in the missing durations of `calls` from the measurements of `side`.
     async fn fill_durations(&self, side: &str, calls: &mut BTreeMap<Connection, Calls>) -> Result<()> {
         let rate = |suffix: &str, labels: &str| self.rate(&format!("{side}_seconds_{suffix}"), labels);
-        let (sums, counts) = (self.sums(rate("sum", LABELS)).await?, self.sums(rate("count", LABELS)).await?);
+        let sums = self.sums(rate("sum", LABELS)).await?;
+        let counts = self.sums(rate("count", LABELS)).await?;
         let mut buckets = self.buckets(rate("bucket", &format!("le, {LABELS}"))).await?;
         for (connection, one) in calls {
             let mean = sums.get(connection).zip(counts.get(connection)).map(|(sum, count)| sum / count);

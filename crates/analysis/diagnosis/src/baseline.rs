@@ -146,7 +146,8 @@ fn same_message(message: &Message, day: &System<'_>) -> Series {
 /// Returns the series that a symptom's chart had on an earlier day. Pod names change, so for a measure this returns the series of all
 /// instances.
 pub fn same_series(system: &System<'_>, symptom: &Symptom, day: &System<'_>) -> Vec<Series> {
-    let (name, timeline) = (system.name(symptom.node), &day.timeline);
+    let name = system.name(symptom.node);
+    let timeline = &day.timeline;
     let seconds = if symptom.chart.unit == Unit::PerSecond { 1.0 } else { system.timeline.step_seconds };
     let rates =
         |counts: &[f64]| vec![counts.iter().map(|count| count * seconds / timeline.step_seconds).collect()];
@@ -170,21 +171,24 @@ pub fn same_series(system: &System<'_>, symptom: &Symptom, day: &System<'_>) -> 
 /// Whether `old`, the symptom's series on the earlier `day`, shows at least `ROUTINE_SHARE_MIN` of today's
 /// change at the same time of day, give or take `JITTER_SECONDS`.
 fn has_same_change(system: &System<'_>, symptom: &Symptom, day: &System<'_>, old: &[f64]) -> bool {
-    let (steps, usual) = (&symptom.episode.steps, symptom.chart.baseline.unwrap_or(0.0));
+    let steps = &symptom.episode.steps;
+    let usual = symptom.chart.baseline.unwrap_or(0.0);
     let level = symptom.chart.values.get(steps.clone()).map_or(f64::NAN, mean);
     let offset_ms = age_days(system, day) * DAY_MS + day.timeline.start_ms(0);
     // Converts one of today's steps to a fractional step of the earlier day, whose steps may have another
     // length.
     let position =
         |step| (system.timeline.start_ms(step) - offset_ms) as f64 / 1e3 / day.timeline.step_seconds;
-    let (start, end) = (position(steps.start), position(steps.end));
+    let start = position(steps.start);
+    let end = position(steps.end);
     let mean_of = |part: Range<f64>| {
         old.get(part.start as usize..(part.end.ceil() as usize).min(old.len())).map_or(f64::NAN, mean)
     };
     // The fraction of today's change that a value shows: 0 at the usual level, and 1 at today's level.
     let share = |value: f64| (value - usual) / (level - usual);
     let is_alike = |shift: f64| {
-        let (value, length) = (mean_of(start + shift..end + shift), end.ceil() - start.floor());
+        let value = mean_of(start + shift..end + shift);
+        let length = end.ceil() - start.floor();
         // A routine drop in traffic, such as at closing time, does not make a total loss routine. A burst is diluted by longer steps.
         share(value) * length / (end - start) >= ROUTINE_SHARE_MIN
             && (level > usual || value <= 2.0 * level + SILENT_SHARE_MAX * usual)

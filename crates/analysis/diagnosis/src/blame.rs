@@ -117,7 +117,8 @@ impl<'a> Walk<'a> {
     }
 
     fn failed_requests(&mut self, id: usize, subject: Subject, load: &Load) -> Verdict {
-        let (node, episode) = (&self.system.nodes[id], self.episode);
+        let node = &self.system.nodes[id];
+        let episode = self.episode;
         let effect = episode.excess(&load.failed, &load.count);
         let own =
             (!node.own_failed.is_empty()).then(|| episode.excess(&node.own_failed, &node.requests.count));
@@ -140,8 +141,10 @@ impl<'a> Walk<'a> {
     /// the server, the server may have failed them, or they may have timed out. Otherwise the server is
     /// blamed, with the client as a candidate.
     fn failed_calls(&mut self, id: usize) -> Verdict {
-        let (edge, episode) = (&self.system.edges[id], self.episode);
-        let (server, subject) = (&self.system.nodes[edge.server], Subject::Calls(id));
+        let edge = &self.system.edges[id];
+        let episode = self.episode;
+        let server = &self.system.nodes[edge.server];
+        let subject = Subject::Calls(id);
         if !server.is_instrumented() {
             return self.peer(id, Kind::Errors);
         }
@@ -180,7 +183,8 @@ impl<'a> Walk<'a> {
     }
 
     fn slow_requests(&mut self, id: usize, subject: Subject, load: &Load) -> Verdict {
-        let (node, episode) = (&self.system.nodes[id], self.episode);
+        let node = &self.system.nodes[id];
+        let episode = self.episode;
         let added = |seconds: &[f64]| episode.excess(seconds, &node.requests.count);
         let own = (!node.own_seconds.is_empty()).then(|| added(&node.own_seconds));
         let parts = self.awaited_calls(id).map(|(id, edge)| {
@@ -235,7 +239,8 @@ impl<'a> Walk<'a> {
 
     /// Follows the increase in the duration of each call to its cause.
     fn delayed_calls(&mut self, id: usize) -> Verdict {
-        let (edge, episode) = (&self.system.edges[id], self.episode);
+        let edge = &self.system.edges[id];
+        let episode = self.episode;
         let (usual, mean) = episode.levels(&edge.calls.seconds, &edge.calls.count);
         if !self.system.nodes[edge.server].is_instrumented() {
             return self.peer(id, Kind::Latency);
@@ -282,8 +287,8 @@ impl<'a> Walk<'a> {
     fn network(&mut self, id: usize) -> Verdict {
         let edge = &self.system.edges[id];
         let added = self.added_gap(edge);
-        let (client, server) =
-            (self.delayed_edges(edge.client, added), self.delayed_edges(edge.server, added));
+        let client = self.delayed_edges(edge.client, added);
+        let server = self.delayed_edges(edge.server, added);
         if client == server {
             self.candidates.push(edge.client);
         }
@@ -298,7 +303,8 @@ impl<'a> Walk<'a> {
     /// Whether a client has begun to call something that has never answered it. In the service graph, calls to a service that has
     /// disappeared look the same, because they are counted under its address, so that case is excluded there.
     fn is_wrong_address(&self, edge: &Edge) -> bool {
-        let (system, episode) = (self.system, self.episode);
+        let system = self.system;
+        let episode = self.episode;
         let is_gone = |(_, other): (usize, &Edge)| {
             system.nodes[other.server].is_instrumented()
                 && self.factor(&other.calls.count) < CONTINUING_SHARE_MIN
@@ -313,7 +319,9 @@ impl<'a> Walk<'a> {
 
     /// Blames a database or an outside host, unless only this client or some of its instances have the problem.
     fn peer(&mut self, id: usize, sign: Kind) -> Verdict {
-        let (edge, episode, subject) = (&self.system.edges[id], self.episode, Subject::Calls(id));
+        let edge = &self.system.edges[id];
+        let episode = self.episode;
+        let subject = Subject::Calls(id);
         let rise = |edge: &Edge| {
             let sums = if sign == Kind::Errors { &edge.calls.failed } else { &edge.calls.seconds };
             let (usual, level) = episode.levels(sums, &edge.calls.count);
@@ -380,7 +388,9 @@ impl<'a> Walk<'a> {
     /// blamed. If the caller's own traffic has dropped too, the walk continues there. Otherwise the caller
     /// has stopped making the calls, unless it still sends them and the node no longer answers.
     fn fewer_requests(&mut self, node: usize) -> Verdict {
-        let (system, episode, subject) = (self.system, self.episode, Subject::Requests(node, None));
+        let system = self.system;
+        let episode = self.episode;
+        let subject = Subject::Requests(node, None);
         let Some((id, factor)) = self.source_of_change(node) else {
             let (usual, rate) = episode.rates(&system.nodes[node].requests.count);
             let lost = largest(system.incoming(node).map(|(id, edge)| (id, episode.rates(&edge.lost).1)));

@@ -13,7 +13,8 @@ use crate::wording::names;
 /// errors.
 pub fn of(system: &System<'_>, lead: &Symptom, has_own_error: bool, affected: &[String]) -> (Cause, bool) {
     let Attribution { standing, is_named, is_shared, ref simultaneous, guess } = lead.attribution;
-    let (node, name) = (&system.nodes[lead.cause], system.name(lead.cause));
+    let node = &system.nodes[lead.cause];
+    let name = system.name(lead.cause);
     // Silence or less traffic at a node without known callers cannot be traced, because the node may just not
     // be needed.
     let is_unneeded = matches!(lead.kind, Kind::Silence | Kind::TrafficDrop) && node.incoming.is_empty();

@@ -316,7 +316,8 @@ impl<'a> Test<'a> {
         let baseline = self.without_fringes(masses, baseline);
         let steps = || baseline.iter().flat_map(Range::clone);
         let filled: Vec<Mass> = steps().map(|step| masses[step]).filter(|mass| mass.weight > 0.0).collect();
-        let (before, within) = (sum_of(&filled), sum_of(&masses[run.clone()]));
+        let before = sum_of(&filled);
+        let within = sum_of(&masses[run.clone()]);
         if !is_long || filled.len() < 2 || !self.is_large(before.level(), within.level()) {
             return None;
         }
@@ -397,7 +398,8 @@ pub fn runs_of(flags: &[bool]) -> Vec<Range<usize>> {
 fn best_runs(gains: &[f64], cost: f64) -> Vec<Range<usize>> {
     // `outside` and `inside` are the best scores so far that end outside and inside a run. `switches` records
     // for each step and state whether its best path came from the other state.
-    let (mut outside, mut inside) = (0.0, f64::NEG_INFINITY);
+    let mut outside = 0.0;
+    let mut inside = f64::NEG_INFINITY;
     let mut switches = Vec::with_capacity(gains.len());
     for gain in gains {
         switches.push([inside - cost > outside, outside - cost > inside]);

@@ -72,7 +72,8 @@ pub fn describe(system: &System<'_>, subject: Subject, sign: Kind, episode: Epis
         comparison += "; client errors (4xx) took the place of successful responses";
     }
     let text = if level <= 0.0 && matches!(sign, Kind::TrafficDrop | Kind::Silence) {
-        let (rate, span) = (number(usual), duration(timeline.seconds_of(&episode.steps)));
+        let rate = number(usual);
+        let span = duration(timeline.seconds_of(&episode.steps));
         let what = match subject {
             Subject::Calls(edge) => {
                 format!("calls from {} to {}", system.name(node), system.name(system.edges[edge].server))
@@ -167,7 +168,8 @@ pub fn query_of(
     episode: &Episode,
     examples: &[usize],
 ) -> Option<Query> {
-    let (load, is_failure) = (load_of(system, subject)?, matches!(sign, Kind::Errors | Kind::Unreachable));
+    let load = load_of(system, subject)?;
+    let is_failure = matches!(sign, Kind::Errors | Kind::Unreachable);
     // A service that is measured by aggregates comes with its own queries. For the others, build a query over
     // spans.
     if !system.nodes[figure_owner(system, subject)].requests.queries.is_empty() {
@@ -197,7 +199,8 @@ pub fn query_of(
         }
         Subject::Calls(id) => {
             let edge = &system.edges[id];
-            let (client, server) = (system.name(edge.client), system.name(edge.server));
+            let client = system.name(edge.client);
+            let server = system.name(edge.server);
             if system.nodes[edge.server].is_instrumented() && !is_failure {
                 return Some(queries::answers(system, client, &condition, server));
             }

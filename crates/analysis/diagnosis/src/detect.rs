@@ -14,7 +14,8 @@ use crate::system::System;
 
 /// Returns all symptoms that overlap the range.
 pub fn symptoms(system: &System<'_>, baseline: &Baseline<'_>) -> Vec<Symptom> {
-    let (observations, mut symptoms) = (system.observations, Vec::new());
+    let observations = system.observations;
+    let mut symptoms = Vec::new();
     requests::detect(system, &mut symptoms);
     volume::detect(system, &mut symptoms);
     volume::detect_places(system, &observations.instances, &mut symptoms);

@@ -52,7 +52,8 @@ pub fn reassign(system: &System<'_>, symptoms: &mut [Symptom]) {
         parents[index] = (0..symptoms.len()).find(explains).unwrap_or(index);
     }
     for index in 0..symptoms.len() {
-        let (cause, kind) = (symptoms[root(&parents, index)].cause, symptoms[root(&parents, index)].kind);
+        let cause = symptoms[root(&parents, index)].cause;
+        let kind = symptoms[root(&parents, index)].kind;
         symptoms[index].explain_by(cause, kind);
     }
 }

@@ -92,7 +92,8 @@ impl Group<'_> {
     /// The time at which the latest occurrence began: the start of the first failed or slow span in its first
     /// step, or else the start of that step.
     fn onset_ms(&self, system: &System<'_>) -> i64 {
-        let (start, traces) = (self.latest().start, &system.traces);
+        let start = self.latest().start;
+        let traces = &system.traces;
         let is_first = |one: &&&Symptom| {
             matches!(one.sign, Kind::Errors | Kind::Unreachable | Kind::Latency | Kind::Network)
                 && one.episode.steps.start == start
@@ -105,10 +106,12 @@ impl Group<'_> {
     }
 
     fn finding(&self, system: &System<'_>) -> Finding {
-        let (lead, timeline, latest) = (self.lead, &system.timeline, self.latest());
+        let lead = self.lead;
+        let timeline = &system.timeline;
+        let latest = self.latest();
         let id = id_of(lead.kind, system.name(lead.cause));
-        let (is_ongoing, is_expected) =
-            (timeline.is_ongoing(&latest), system.observations.expected.contains(&id));
+        let is_ongoing = timeline.is_ongoing(&latest);
+        let is_expected = system.observations.expected.contains(&id);
         let deployments = self.deployments(system);
         let (summary, mut evidence) = self.account(system, &deployments);
         let names = |nodes: &mut dyn Iterator<Item = usize>, most: usize| -> Vec<String> {

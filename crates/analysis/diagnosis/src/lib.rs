@@ -90,7 +90,8 @@ pub fn diagnose(observations: &Observations) -> Report {
     own_causes::explain(observations, &mut findings);
     // `shown` counts the findings for each of the two limits: index 1 for minor ones, and index 0 for all
     // others.
-    let (count, mut shown) = (findings.len(), [0, 0]);
+    let count = findings.len();
+    let mut shown = [0, 0];
     findings.retain(|finding| {
         let is_minor = finding.section == Section::WorthALook && !finding.is_expected;
         shown[usize::from(is_minor)] += 1;

@@ -47,7 +47,8 @@ pub fn judge(system: &System<'_>, baseline: &Baseline<'_>, symptoms: &mut [Sympt
 
 /// Returns the weight of a symptom in the ranking, at most 1. It is lower on a path that few requests take.
 pub fn weight(system: &System<'_>, symptom: &Symptom) -> f64 {
-    let (episode, own) = (&symptom.episode, &system.nodes[symptom.node].requests);
+    let episode = &symptom.episode;
+    let own = &system.nodes[symptom.node].requests;
     let traffic = |counts: &[f64]| {
         let (usual, rate) = episode.rates(counts);
         if episode.is_against_day_before() { rate } else { rate.max(usual) }

@@ -12,7 +12,8 @@ impl OwnChange {
     /// which the finding was seen. An ingest rule can even explain errors, because dropping the log lines of
     /// successful requests raises the failed share.
     fn explains(&self, finding: &Finding, observations: &Observations) -> bool {
-        let (at_ms, step_ms) = (self.at_ns / 1_000_000, observations.grid.step_ns / 1_000_000);
+        let at_ms = self.at_ns / 1_000_000;
+        let step_ms = observations.grid.step_ns / 1_000_000;
         let is_then = (at_ms - EARLY_MS_MAX - step_ms..=at_ms + LATE_MS_MAX + step_ms)
             .contains(&finding.start_ms)
             || finding.kind == Kind::Silence && onset(finding, observations) == 0 && at_ms < finding.start_ms;
@@ -64,7 +65,8 @@ fn onset(finding: &Finding, observations: &Observations) -> usize {
 
 /// Whether the number of failures has grown, and not only their share.
 fn has_more_failures(finding: &Finding, observations: &Observations) -> bool {
-    let (onset, end) = (onset(finding, observations), observations.grid.steps);
+    let onset = onset(finding, observations);
+    let end = observations.grid.steps;
     let first = logged_requests(finding, observations).map(|one| first_step(&one.count)).min().unwrap_or(0);
     let [before, since] = [first.min(onset)..onset, onset..end].map(|steps| {
         let failed = logged_requests(finding, observations).map(|one| total(&one.failed, &steps)).sum();

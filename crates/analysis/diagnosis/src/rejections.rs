@@ -49,7 +49,8 @@ fn rates(timeline: &Timeline, load: &Load, steps: &Range<usize>) -> [f64; 2] {
 /// for rejections that began before the data.
 fn divide(timeline: &Timeline, unit: f64, load: &mut Load, earlier: Option<[f64; 2]>) {
     let test = Test::new(Noise::Binomial, &load.rejected, &load.count, REJECTIONS_FACTOR, timeline);
-    let (first, mut failed) = (first_step(&load.count), timeline.zeros());
+    let first = first_step(&load.count);
+    let mut failed = timeline.zeros();
     let with_usual = |steps: Range<usize>| {
         let before = steps.start.saturating_sub(timeline.steps_in(USUAL_SECONDS)).max(first)..steps.start;
         (steps, rates(timeline, load, &before))

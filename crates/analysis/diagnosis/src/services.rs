@@ -17,7 +17,9 @@ pub fn summaries(system: &System<'_>) -> Vec<ServiceSummary> {
 }
 
 fn summary(system: &System<'_>, node: &Node) -> ServiceSummary {
-    let (timeline, requests, first) = (&system.timeline, &node.requests, system.first_step());
+    let timeline = &system.timeline;
+    let requests = &node.requests;
+    let first = system.first_step();
     let rate = |counts: &[f64]| {
         // Time before the first data, and time whose data has not arrived yet, would lower the rate.
         trend(timeline, !counts.is_empty(), steps_of_recent_rate(timeline, node), &|steps| {
@@ -77,7 +79,8 @@ fn trend(
     if !is_known {
         return Trend::default();
     }
-    let (start, steps) = (timeline.range_start, timeline.steps - timeline.range_start);
+    let start = timeline.range_start;
+    let steps = timeline.steps - timeline.range_start;
     let points = steps.min(POINTS_MAX);
     let values =
         (0..points).map(|point| figure(start + point * steps / points..start + (point + 1) * steps / points));

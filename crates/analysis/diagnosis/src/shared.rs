@@ -79,7 +79,8 @@ pub fn reassign(system: &System<'_>, symptoms: &mut Vec<Symptom>) {
     let kinds: Vec<Option<Kind>> = inquiry.suspects.iter().map(|suspect| inquiry.kind_of(suspect)).collect();
     let suspects = inquiry.suspects;
     for (suspect, root) in suspects.iter().zip(roots) {
-        let (cause, is_root) = (suspects[root].cause, suspect.parent.is_none());
+        let cause = suspects[root].cause;
+        let is_root = suspect.parent.is_none();
         let account = suspect.account.clone().map(|account| {
             symptoms.push(account);
             symptoms.len() - 1
@@ -113,7 +114,8 @@ impl Period {
     }
 
     fn shares_most_time(&self, other: &Self) -> bool {
-        let (a, b) = (&self.steps, &other.steps);
+        let a = &self.steps;
+        let b = &other.steps;
         let common = a.end.min(b.end).saturating_sub(a.start.max(b.start));
         common as f64 >= COMMON_SHARE_MIN * a.len().max(b.len()) as f64
     }
@@ -147,7 +149,8 @@ impl Inquiry<'_> {
         for indexes in order.chunk_by(|a, b| symptoms[*a].cause == symptoms[*b].cause) {
             let mut own: Vec<Suspect> = Vec::new();
             for &index in indexes {
-                let (symptom, period) = (&symptoms[index], Period::of(&symptoms[index]));
+                let symptom = &symptoms[index];
+                let period = Period::of(&symptoms[index]);
                 let joins = |suspect: &Suspect| {
                     suspect.period.coincides(&period, self.slack)
                         || suspect.is_incident && overlap(&suspect.period.steps, &period.steps, 0)
@@ -252,7 +255,8 @@ impl Inquiry<'_> {
 
     /// Whether a suspect got a new version, or loaded its configuration again, shortly before its problem.
     fn is_deployed(&self, suspect: &Suspect) -> bool {
-        let (timeline, start) = (&self.system.timeline, suspect.period.steps.start);
+        let timeline = &self.system.timeline;
+        let start = suspect.period.steps.start;
         let name = self.system.name(suspect.cause);
         let steps = start.saturating_sub(timeline.steps_in(DEPLOYMENT_SECONDS_MAX))..start + 2;
         let is_reload = |message: &&Message| {

@@ -21,11 +21,13 @@ fn work_of<'s>(system: &'s System<'_>, name: &str) -> BTreeSet<Vec<&'s str>> {
 
 /// The service that began when the node of `silence` stopped, and does the same work at about the same rate.
 pub fn of<'s>(system: &'s System<'_>, baseline: &Baseline<'_>, silence: &Symptom) -> Option<&'s str> {
-    let (timeline, name, steps) = (&system.timeline, system.name(silence.node), &silence.episode.steps);
+    let timeline = &system.timeline;
+    let name = system.name(silence.node);
+    let steps = &silence.episode.steps;
     let activity =
         |system: &System<'_>, node: &Node| system.timeline.sum([&node.lines, &node.requests.count]);
-    let (own, second_half) =
-        (activity(system, &system.nodes[silence.node]), steps.start.midpoint(steps.end)..timeline.steps);
+    let own = activity(system, &system.nodes[silence.node]);
+    let second_half = steps.start.midpoint(steps.end)..timeline.steps;
     if silence.node == WHOLE || total(&own, &second_half) > 0.0 {
         return None;
     }
@@ -42,7 +44,8 @@ pub fn of<'s>(system: &'s System<'_>, baseline: &Baseline<'_>, silence: &Symptom
     let old_work = work_of(day.unwrap_or(system), name);
     let succeeds = |(id, node): &(usize, &Node)| {
         let counts = activity(system, node);
-        let (first, slack) = (first_step(&counts), timeline.steps_in(HANDOVER_SECONDS_MAX));
+        let first = first_step(&counts);
+        let slack = timeline.steps_in(HANDOVER_SECONDS_MAX);
         let is_new = match day {
             Some(day) => day.node_id(&node.name).is_none(),
             None => first > system.first_step() + 1 && first.abs_diff(steps.start) <= slack,

@@ -302,7 +302,8 @@ impl<'a> System<'a> {
 
     /// Whether the calls of an edge began long after the client's data did, and not much earlier than `episode`.
     pub fn is_new(&self, edge: &Edge, episode: &Episode) -> bool {
-        let (first, slack) = (first_step(&edge.calls.count), self.timeline.steps_in(BASELINE_SECONDS_MIN));
+        let first = first_step(&edge.calls.count);
+        let slack = self.timeline.steps_in(BASELINE_SECONDS_MIN);
         first > first_step(&self.nodes[edge.client].requests.count) + slack
             && first + slack >= episode.steps.start
     }

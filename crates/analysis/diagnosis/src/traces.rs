@@ -38,7 +38,8 @@ impl<'a> Traces<'a> {
         let mut ids: HashMap<(&str, &str), usize> = HashMap::new();
         for trace in keys.chunk_by(|a, b| a.0 == b.0) {
             for &(_, id, index) in trace {
-                let (span, next) = (&spans[index], ids.len());
+                let span = &spans[index];
+                let next = ids.len();
                 operations[index] = *ids.entry((&span.source.service, &span.name)).or_insert(next);
                 if span.parent_id != 0
                     && span.parent_id != id
@@ -133,7 +134,8 @@ impl<'a> Traces<'a> {
 /// Length of the union of intervals, so that parallel calls count once.
 pub fn union_length(intervals: &mut [(i64, i64)]) -> i64 {
     intervals.sort_unstable();
-    let (mut length, mut reached) = (0_i64, i64::MIN);
+    let mut length = 0_i64;
+    let mut reached = i64::MIN;
     for &(start, end) in intervals.iter().filter(|(start, end)| start < end) {
         length = length.saturating_add(end.saturating_sub(start.max(reached)).max(0));
         reached = reached.max(end);

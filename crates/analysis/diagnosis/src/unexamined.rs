@@ -8,7 +8,8 @@ use std::collections::BTreeSet;
 pub fn list(observations: &Observations) -> Vec<DataGap> {
     let has_data = |series: &Series| series.iter().any(|value| *value > 0.0);
     let traced: BTreeSet<&str> = observations.spans.iter().map(|span| &*span.source.service).collect();
-    let (mut counted, mut timed) = (traced.clone(), traced.clone());
+    let mut counted = traced.clone();
+    let mut timed = traced.clone();
     for requests in observations.aggregates.iter().flat_map(|aggregates| &aggregates.requests) {
         counted.extend(has_data(&requests.count).then_some(&*requests.service));
         timed.extend(has_data(&requests.seconds).then_some(&*requests.service));

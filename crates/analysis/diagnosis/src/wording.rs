@@ -94,7 +94,8 @@ pub fn shorten(text: &str, chars_max: usize) -> String {
     }
     let start_chars = chars_max * 2 / 5;
     let end_chars = (chars_max - start_chars).saturating_sub(1);
-    let (start, end) = (text.chars().take(start_chars), text.chars().skip(count - end_chars));
+    let start = text.chars().take(start_chars);
+    let end = text.chars().skip(count - end_chars);
     start.chain(['…']).chain(end).collect()
 }
 

@@ -125,7 +125,8 @@ impl<'a> Context<'a> {
 
     /// The streams with rows in the grid, from the indexes.
     pub async fn streams(&self, signal: Signal, matchers: Vec<Matcher>) -> Result<Vec<StreamStats>> {
-        let (mut streams, mut lease) = (Vec::new(), self.lease()?);
+        let mut streams = Vec::new();
+        let mut lease = self.lease()?;
         for tenant in &self.reader.tenants {
             let query = StreamQuery { matchers: matchers.clone(), ..self.stream_query(tenant, signal) };
             let own = self.reader.stores[signal].streams(query).await?;
@@ -163,7 +164,9 @@ impl<'a> Context<'a> {
     /// Waits for the next run, and batches it with further runs that are already available. Returns `None` at
     /// the end of the scan.
     async fn next_runs(&self, runs: &mut RunStream, selection: &Selection) -> Result<Option<Vec<Run>>> {
-        let (mut next, mut ready, mut rows) = (runs.next().await, Vec::new(), 0);
+        let mut next = runs.next().await;
+        let mut ready = Vec::new();
+        let mut rows = 0;
         while let Some(run) = next.take().transpose()? {
             rows += run.rows.len();
             ready.push(run);

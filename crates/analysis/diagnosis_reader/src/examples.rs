@@ -12,7 +12,8 @@ impl Examples {
     /// Offers the trace of an occurrence at `ts_ns`, and returns the additional memory in bytes. `trace_id`
     /// is called only if the occurrence is among the newest.
     pub fn add(&mut self, ts_ns: i64, trace_id: impl FnOnce() -> Option<u128>) -> usize {
-        let (count, position) = (self.0.len(), self.0.partition_point(|(own, _)| own.0 >= ts_ns));
+        let count = self.0.len();
+        let position = self.0.partition_point(|(own, _)| own.0 >= ts_ns);
         if let Some(id) = (position < TRACES_MAX).then(trace_id).flatten()
             && self.0.iter().all(|(_, known)| *known != id)
         {

@@ -46,7 +46,8 @@ pub fn spread(grid: Grid, series: &mut [f64], (from_ns, to_ns): (i64, i64), amou
 /// Estimates the rows of `streams` in each step, by spreading each run evenly over its time range in the
 /// index.
 pub fn rows<'a>(grid: Grid, streams: impl IntoIterator<Item = &'a StreamStats>) -> Series {
-    let (mut rows, runs) = (zeros(grid), streams.into_iter().flat_map(|stats| &stats.runs));
+    let mut rows = zeros(grid);
+    let runs = streams.into_iter().flat_map(|stats| &stats.runs);
     runs.for_each(|run| spread(grid, &mut rows, (run.min_ns, run.max_ns), run.rows as f64));
     rows
 }

@@ -336,7 +336,8 @@ impl Inventory {
                 values.extend(own.unwrap_or_default());
             }
         }
-        let (scope, start_ns) = (Scope::new(request), context.range.start_ns);
+        let scope = Scope::new(request);
+        let start_ns = context.range.start_ns;
         let mut inventory =
             context.reader.pool.run(move || Self::new(scope, streams, names, choices, start_ns)).await?;
         // The first use parses all integrations, which must not block the task and its deadlines.

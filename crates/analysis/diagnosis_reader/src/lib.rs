@@ -127,7 +127,8 @@ impl Reader {
         let inventory = Inventory::read(&context, request).await?;
         let observations = observe(&context, &inventory, request).await?;
         let report = self.pool.run(move || diagnosis::diagnose(&observations)).await?;
-        let (environments, namespaces) = (inventory.environments.clone(), inventory.namespaces.clone());
+        let environments = inventory.environments.clone();
+        let namespaces = inventory.namespaces.clone();
         // Drops the stream lists, because their memory is accounted for only while the context lives.
         let inventory = Inventory { spans: None, lines: Arc::default(), ..inventory };
         let services = inventory.scope.services.clone();
@@ -142,7 +143,8 @@ impl Reader {
 
     fn context(&self, range: TimeRange) -> Result<Context<'_>> {
         check_length(&self.limits, range.start_ns, range.end_ns)?;
-        let (now_ns, oldest_ns) = (self.clock.now_ns(), self.oldest_ns());
+        let now_ns = self.clock.now_ns();
+        let oldest_ns = self.oldest_ns();
         let context = Context::new(self, grid::of_range(range, oldest_ns, now_ns), oldest_ns, now_ns);
         if range.start_ns < oldest_ns {
             let limit = self.limits.max_query_lookback;

@@ -121,7 +121,8 @@ impl Logs {
 pub fn queries_of_line(body: &[u8], metadata: LabelsRef<'_>) -> Vec<String> {
     const SELECTOR: &str = r#"{service_name="a"}"#;
     let request = access::AccessLine::parse(body, metadata);
-    let (text, outcome) = (String::from_utf8_lossy(body), request.as_ref().map(|one| one.outcome));
+    let text = String::from_utf8_lossy(body);
+    let outcome = request.as_ref().map(|one| one.outcome);
     let filters = meaning::Meaning::of_line(&text, metadata, Level::Error, outcome).filters;
     let mut queries = Vec::from_iter(filters.map(|filters| format!("{SELECTOR}{filters}")));
     if let Some(access::AccessLine { layout, route, duration, .. }) = request {

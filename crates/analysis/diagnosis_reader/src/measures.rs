@@ -138,14 +138,16 @@ pub async fn read(context: &Context<'_>, inventory: &Inventory) -> Result<Vec<Me
     let mut plans = plans(inventory);
     plans.retain(|plan| !context.is_overview || plan.has_lasting_subjects());
     plans.retain(|plan| !context.is_earlier || plan.needs_earlier_days());
-    let (grid, hosts) = (context.grid, HostNames::read(context, inventory).await?);
+    let grid = context.grid;
+    let hosts = HostNames::read(context, inventory).await?;
     let scraped_ns = inventory.first_scrape_ns.filter(|first_ns| *first_ns > grid.start_ns + HELD_NS);
     let scraped_step =
         scraped_ns.map_or(0, |first_ns| grid.step_of(first_ns + HELD_NS).unwrap_or(grid.steps));
     let setting = Arc::new(Setting { grid, scope: inventory.scope.clone(), hosts, scraped_step });
     let reads: Vec<_> = plans.into_iter().map(|plan| read_plan(context, setting.clone(), plan)).collect();
     let mut reads = futures_util::stream::iter(reads).buffered(CONCURRENT_READS);
-    let (mut measures, mut known) = (Vec::new(), BTreeSet::new());
+    let mut measures = Vec::new();
+    let mut known = BTreeSet::new();
     while let Some(own) = reads.next().await {
         let key = |one: &Measure| (one.title.clone(), one.service.clone(), one.instance.clone());
         let own: Vec<Measure> = own?.into_iter().filter(|one| !known.contains(&key(one))).collect();
@@ -156,7 +158,8 @@ pub async fn read(context: &Context<'_>, inventory: &Inventory) -> Result<Vec<Me
 }
 
 async fn read_plan(context: &Context<'_>, setting: Arc<Setting>, plan: Plan) -> Result<Vec<Measure>> {
-    let (grid, name) = (context.grid, plan.own.name.clone());
+    let grid = context.grid;
+    let name = plan.own.name.clone();
     let series_max = if context.is_earlier { EARLIER_SERIES_MAX } else { SERIES_MAX };
     let read = async {
         let own = metric::read(context, &plan.own, None, plan.reading(), series_max).await?;
@@ -236,7 +239,8 @@ impl Plan {
     /// Groups the series of `metric` that pass the filter by subject. In the keys, the service is a display
     /// name.
     fn subjects<'a>(&self, setting: &'a Setting, metric: &'a Metric) -> BTreeMap<Key<'a>, Members<'a>> {
-        let (scope, is_of_hosts) = (&*setting.scope, self.meaning.subject == Subject::Host);
+        let scope = &*setting.scope;
+        let is_of_hosts = self.meaning.subject == Subject::Host;
         let of_hosts = metric.series.iter().filter(|_| is_of_hosts).map(|(labels, _)| labels.as_ref());
         let hosts = setting.hosts.of_instances(of_hosts);
         let mut subjects: BTreeMap<Key<'a>, Members<'a>> = BTreeMap::new();
@@ -307,7 +311,8 @@ impl Plan {
         members: &Members<'_>,
         others: Option<&Members<'_>>,
     ) -> Option<Series> {
-        let (grid, is_gauge) = (setting.grid, self.reading() == Reading::Gauge);
+        let grid = setting.grid;
+        let is_gauge = self.reading() == Reading::Gauge;
         let mut values =
             sum(grid, members, is_gauge && (members.len() > 1 || self.kind == MeasureKind::Faults));
         let mut combine = |formula: fn(f64, f64) -> f64| {

@@ -109,7 +109,9 @@ pub async fn read(
     };
     let limit = context.reader.limits.cardinality_limit;
     let series_max = if limit == 0 { series_max } else { series_max.min(limit) };
-    let (grid, memory, now_ns) = (context.grid, context.lease()?, context.now_ns);
+    let grid = context.grid;
+    let memory = context.lease()?;
+    let now_ns = context.now_ns;
     let samples_max = if context.is_overview { usize::MAX } else { SAMPLES_MAX };
     let reducer =
         Reducer { grid, reading, part, series: HashMap::new(), series_max, samples: 0, samples_max, memory };
@@ -142,7 +144,9 @@ impl Sink for Reducer {
 
 impl Reducer {
     fn add_values(&mut self, tenant: usize, labels: Labels, ts_ns: &[i64], values: &[f64]) -> Result<()> {
-        let (grid, reading, key) = (self.grid, self.reading, (tenant, labels));
+        let grid = self.grid;
+        let reading = self.reading;
+        let key = (tenant, labels);
         let mut bytes = size_of::<(Point, Point)>();
         if !self.series.contains_key(&key) {
             if self.series.len() >= self.series_max {
@@ -197,11 +201,13 @@ impl Partial {
             return;
         }
         let Some(first) = points.next() else { return };
-        let (mut before_last, mut last) = (None, first);
+        let mut before_last = None;
+        let mut last = first;
         // Fast path: in a long grid, most samples fall into the same step as their predecessor, so their
         // increase need not be split.
-        let (is_spread, mut step, mut step_end_ns) =
-            (matches!(reading, Reading::Increase | Reading::Rate), 0, i64::MIN);
+        let is_spread = matches!(reading, Reading::Increase | Reading::Rate);
+        let mut step = 0;
+        let mut step_end_ns = i64::MIN;
         for point in points {
             if point.0 < step_end_ns {
                 self.values[step] += increase(last.1, point.1);

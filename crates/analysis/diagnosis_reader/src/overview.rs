@@ -62,7 +62,8 @@ fn rows_in(context: &Context<'_>, streams: &[StreamStats]) -> f64 {
 
 /// The number of times that the lines of the grid fit into the tenant's limits on scanned bytes, with a margin.
 fn fitting_scans(context: &Context<'_>, lines: &[StreamStats]) -> f64 {
-    let (limits, mut bytes) = (&context.reader.limits, grid::zeros(context.grid));
+    let limits = &context.reader.limits;
+    let mut bytes = grid::zeros(context.grid);
     for run in lines.iter().flat_map(|stats| &stats.runs) {
         grid::spread(context.grid, &mut bytes, (run.min_ns, run.max_ns), run.bytes as f64);
     }
@@ -74,7 +75,8 @@ fn fitting_scans(context: &Context<'_>, lines: &[StreamStats]) -> f64 {
 /// Returns the total number of samples of `selectors` in the grid, and the largest series count of any one
 /// selector.
 async fn size_of_metrics(context: &Context<'_>, selectors: Vec<Selector>) -> Result<(f64, f64)> {
-    let (mut samples, mut series) = (0.0, 0);
+    let mut samples = 0.0;
+    let mut series = 0;
     for selector in selectors {
         let streams = context.streams(Signal::Sample, metric::matchers(&selector)?).await;
         // A metric that exceeds a limit counts as empty, because the diagnosis skips it too, with a note.
@@ -113,7 +115,8 @@ pub async fn divide(reader: &Reader, request: &Request, budget: Budget) -> Resul
     if range.length_ns() <= UNDIVIDED_NS_MAX {
         return Ok(None);
     }
-    let (mut affordable_hours, mut lasting) = (f64::INFINITY, 0.0_f64);
+    let mut affordable_hours = f64::INFINITY;
+    let mut lasting = 0.0_f64;
     for age_ns in MEASURED_AGES_NS.into_iter().filter(|age_ns| *age_ns < range.length_ns()) {
         let (hours, samples) = measure_hour(reader, request, budget, end_ns - age_ns).await?;
         (affordable_hours, lasting) = (affordable_hours.min(hours), lasting.max(samples));

@@ -52,7 +52,8 @@ impl Reader {
         let mut recorded: Vec<&RecordedChange> = self.changes.iter().filter(is_inside).collect();
         recorded.sort_by_key(|one| one.at_ns);
         let (older, newest) = recorded.split_at(recorded.len().saturating_sub(CHANGES_MAX));
-        let (mut changes, mut is_complete) = (Vec::new(), older.is_empty());
+        let mut changes = Vec::new();
+        let mut is_complete = older.is_empty();
         for one in newest {
             match self.with_services(one, service_of).await {
                 Err(error) if error.kind() == ErrorKind::Limit => is_complete = false,

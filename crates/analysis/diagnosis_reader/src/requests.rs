@@ -91,7 +91,8 @@ impl MetricTraffic {
 
     /// Takes the requests and calls; `None` if there are no requests.
     pub fn take_aggregates(&mut self) -> Option<Aggregates> {
-        let (requests, calls) = (std::mem::take(&mut self.requests), std::mem::take(&mut self.calls));
+        let requests = std::mem::take(&mut self.requests);
+        let calls = std::mem::take(&mut self.calls);
         (!requests.is_empty()).then_some(Aggregates { requests, calls })
     }
 }
@@ -128,7 +129,8 @@ pub fn join_instances(instances: &mut Vec<Instance>, counted: Vec<Instance>) {
 
 /// The metrics of which an overview reads requests and calls.
 pub fn selectors(inventory: &Inventory) -> Vec<Selector> {
-    let (meanings, mut selectors) = (&inventory.meanings, Vec::new());
+    let meanings = &inventory.meanings;
+    let mut selectors = Vec::new();
     let has_span_metrics = meanings
         .requests
         .iter()
@@ -190,7 +192,8 @@ async fn read_requests(
 ) -> Result<(Vec<Requests>, Vec<Instance>)> {
     let part = meaning.is_native().then_some(HistogramPart::Count);
     let counts = metric::read(context, &count, part, Reading::Increase, SERIES_MAX).await?;
-    let (grid, series) = (context.grid, counts.series.len());
+    let grid = context.grid;
+    let series = counts.series.len();
     let mut tally = Tally::new(context, inventory, meaning, known);
     let mut tally = context
         .reader

@@ -50,8 +50,8 @@ impl Reader {
         messages: Messages,
     ) -> BoxFuture<'_, Result<Vec<ServiceRequests>>> {
         Box::pin(async move {
-            let (known, context) =
-                (self.single_step(range.end_ns, KNOWN_NS), self.single_step(range.end_ns, range.length_ns()));
+            let known = self.single_step(range.end_ns, KNOWN_NS);
+            let context = self.single_step(range.end_ns, range.length_ns());
             let request =
                 Request { range, environment: String::new(), namespace: String::new(), expected: Vec::new() };
             let inventory = Box::pin(Inventory::read_without_guesses(&known, &request)).await?;
@@ -89,10 +89,12 @@ async fn read_metrics_and_spans(
     inventory: &Inventory,
     messages: Messages,
 ) -> Result<Vec<(String, Vec<Requests>)>> {
-    let (mut sources, mut has_span_metrics) = (Vec::new(), false);
+    let mut sources = Vec::new();
+    let mut has_span_metrics = false;
     let no_consumers = [Matcher::new("span_kind", MatchOp::NotEqual, "SPAN_KIND_CONSUMER")?];
     for meaning in &inventory.meanings.requests {
-        let (source, mut meaning) = (meaning.count.to_string(), meaning.clone());
+        let source = meaning.count.to_string();
+        let mut meaning = meaning.clone();
         if (meaning.source, messages) == (Source::Spans, Messages::Ignored) {
             meaning.count = meaning.count.and(&no_consumers);
         }

@@ -155,7 +155,8 @@ async fn read_grid(
 /// streams.
 async fn streams(context: &Context<'_>, inventory: &Inventory) -> Result<Option<Streams>> {
     let Some(streams) = inventory.spans.clone() else { return Ok(None) };
-    let (grid, scope) = (context.grid, inventory.scope.clone());
+    let grid = context.grid;
+    let scope = inventory.scope.clone();
     // The spans may take a third of the memory. The diagnosis needs as much again, and the rest is for the other signals.
     let affordable =
         usize::try_from(context.reader.memory.limit_bytes() / 3 / SPAN_BYTES).unwrap_or(usize::MAX);
@@ -177,9 +178,10 @@ fn covers(grid: Grid, requests: &[Requests], rows: &[f64]) -> bool {
     // are uncounted. The former are compared with all spans, and the latter with the average for that many
     // steps.
     let delay = (MINUTE_NS / grid.step_ns) as usize;
-    let (before, after) =
-        (&rows[..first.saturating_sub(delay)], rows.get(last + 1 + delay..).unwrap_or_default());
-    let (all, usual_after) = (grid::total(rows), grid::total(rows) * after.len() as f64 / rows.len() as f64);
+    let before = &rows[..first.saturating_sub(delay)];
+    let after = rows.get(last + 1 + delay..).unwrap_or_default();
+    let all = grid::total(rows);
+    let usual_after = grid::total(rows) * after.len() as f64 / rows.len() as f64;
     grid::total(before) <= UNCOUNTED_SHARE_MAX * all
         && grid::total(after) <= UNCOUNTED_SHARE_MAX * usual_after
 }

@@ -113,7 +113,8 @@ impl World {
 }
 
 fn span(trace: u128, (id, parent): (u64, u64), kind: u8, start_ns: i64) -> Span {
-    let (span_id, parent_id) = (id.to_be_bytes(), parent.to_be_bytes());
+    let span_id = id.to_be_bytes();
+    let parent_id = parent.to_be_bytes();
     Span {
         trace_id: trace.to_be_bytes(),
         span_id,

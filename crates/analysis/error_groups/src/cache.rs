@@ -130,7 +130,8 @@ impl SummaryCache {
     pub(crate) async fn dependencies(&self, queries: Vec<StreamQuery>) -> Result<Dependencies> {
         let mut all = Vec::new();
         for query in queries {
-            let (partial, TimeRange { start_ns, end_ns }) = (PartialResponse::default(), query.range);
+            let partial = PartialResponse::default();
+            let TimeRange { start_ns, end_ns } = query.range;
             let completeness = partial.completeness();
             all.extend(self.dependencies.list(StreamQuery { completeness, ..query }).await?);
             // The scans run into the same missing data and report it, so it is enough here to prevent caching.

@@ -304,7 +304,8 @@ impl Collector {
     /// The rejection of the memory budget.
     pub fn add_run(&mut self, signal: Signal, run: Run, has_no_level: bool) -> Result<()> {
         let labels = &run.stream.labels;
-        let (source, is_selected) = (Source::of(signal, labels), self.request.selects_stream(labels));
+        let source = Source::of(signal, labels);
+        let is_selected = self.request.selects_stream(labels);
         let service = match &self.services {
             None => Some(&source.service),
             Some(services) => services.find(&source.service).map(|service| &service.id),
@@ -354,8 +355,10 @@ impl Collector {
     }
 
     fn add_line(&mut self, origin: &Origin<'_>, row: RowRef<'_>, has_no_level: bool) {
-        let (service, stream) = (&origin.service.name, origin.context);
-        let (line, metadata) = (String::from_utf8_lossy(row.body), row.metadata);
+        let service = &origin.service.name;
+        let stream = origin.context;
+        let line = String::from_utf8_lossy(row.body);
+        let metadata = row.metadata;
         let level = metadata.get(DETECTED_LEVEL).unwrap_or("");
         if is_fragment(&line) {
             if !self.is_looking_back {
@@ -390,7 +393,8 @@ impl Collector {
     }
 
     fn add_span(&mut self, origin: &Origin<'_>, span: SpanRef<'_>) {
-        let (service, stream) = (&origin.service.name, origin.context);
+        let service = &origin.service.name;
+        let stream = origin.context;
         for event in span.details().iter().flat_map(|details| &details.events) {
             let [kind, message, stack] = ["exception.type", "exception.message", "exception.stacktrace"]
                 .map(|name| text_of(event, name));
@@ -421,7 +425,8 @@ impl Collector {
                 self.see(class, report.ts_ns, &context);
             } else {
                 let recording = Recording::new(span, if message.is_empty() { stack } else { message });
-                let (trace, number) = (span.trace_id(), class.number);
+                let trace = span.trace_id();
+                let number = class.number;
                 let is_counted = self.add_event(&EventReport {
                     report: &report,
                     context,
@@ -478,7 +483,8 @@ impl Collector {
             usize::from(group.add_context(report.ts_ns, &Context { user, ..*context }, report.signal));
         group.is_selected |= report.origin.is_selected;
         if !group.matches_search {
-            let (service, error) = (group.service.name.as_str(), id::format_id(group.error));
+            let service = group.service.name.as_str();
+            let error = id::format_id(group.error);
             let others = [service, context.user, context.version, context.trace, &group.id, &error];
             group.matches_search = has_words(&[&report.texts[..], &others[..]].concat(), &self.words);
         }

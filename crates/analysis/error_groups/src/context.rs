@@ -117,7 +117,8 @@ impl Request {
 /// The values of all labels of `part`, in any case and with any separators.
 fn values_of(labels: &Labels, part: PlacePart) -> impl Iterator<Item = &str> {
     labels.iter().filter_map(move |(name, value)| {
-        let (mut buffer, mut known_buffer) = ([0; NAME_BYTES_MAX], [0; NAME_BYTES_MAX]);
+        let mut buffer = [0; NAME_BYTES_MAX];
+        let mut known_buffer = [0; NAME_BYTES_MAX];
         let name = normalise(name, &mut buffer);
         part.labels().iter().any(|known| normalise(known, &mut known_buffer) == name).then_some(value)
     })

@@ -84,7 +84,8 @@ impl Reader {
             deadline_ns: i64::MAX,
             stats: Arc::default(),
         };
-        let (range, began_ns) = (collector.range(), self.clock.now_ns());
+        let range = collector.range();
+        let began_ns = self.clock.now_ns();
         let bytes_max =
             Some(self.limits.max_querier_bytes_read.0).filter(|bytes| *bytes > 0).unwrap_or(u64::MAX);
         collector.begin_look_back();

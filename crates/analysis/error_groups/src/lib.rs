@@ -210,7 +210,8 @@ impl Reader {
         marks: &Marks,
         detailed: Option<u64>,
     ) -> Result<Collector> {
-        let (range, length_max) = (request.range, self.limits.max_query_length);
+        let range = request.range;
+        let length_max = self.limits.max_query_length;
         if range.end_ns <= range.start_ns {
             return Err(Error::invalid("the end of the time range must be after its start"));
         }

@@ -336,7 +336,8 @@ impl MarkStore {
         edit: &MarksEdit<'_>,
     ) -> Result<Option<()>> {
         let (version, mut marks) = self.read(tenant, name).await?;
-        let (count, bytes) = (marks.len(), held_bytes(&marks));
+        let count = marks.len();
+        let bytes = held_bytes(&marks);
         let before = marks.clone();
         edit(&mut marks)?;
         if marks == before {

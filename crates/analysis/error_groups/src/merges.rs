@@ -34,7 +34,8 @@ impl Merges {
         for (member, target) in
             keys.take_while(|key| key.starts_with(PREFIX)).filter_map(|key| parse_key(key))
         {
-            let (member, target) = (root(&parents, member), root(&parents, target));
+            let member = root(&parents, member);
+            let target = root(&parents, target);
             parents.extend([(member, target), (target, target)]);
         }
         Self { targets: parents.keys().map(|number| (*number, root(&parents, *number))).collect() }
@@ -81,7 +82,8 @@ impl MarkStore {
             if ids.len() > MERGED_MAX {
                 return Err(too_many(ids.len()));
             }
-            let (target, now_ms) = (id::parse_id(target)?, self.clock.now_ns() / MS_NS);
+            let target = id::parse_id(target)?;
+            let now_ms = self.clock.now_ns() / MS_NS;
             let members = ids.iter().map(|id| id::parse_id(id)).collect::<Result<Vec<_>>>()?;
             self.edit(tenant, Subject::Error, &|marks| merge(marks, target, &members, now_ms)).await
         })

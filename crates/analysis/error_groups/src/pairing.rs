@@ -186,8 +186,8 @@ impl Pairing {
 
     pub fn add_line(&mut self, group: u64, ts_ns: i64, context: &Context<'_>) {
         if self.has_room() {
-            let (key, fields) =
-                ((context.trace_id().unwrap_or_default(), group, ts_ns), self.fields_of(context));
+            let key = (context.trace_id().unwrap_or_default(), group, ts_ns);
+            let fields = self.fields_of(context);
             self.lines.insert((key, self.lines.len()), fields);
         }
     }
@@ -203,7 +203,8 @@ impl Pairing {
         own: &Tally,
     ) -> (Option<usize>, Option<Tally>) {
         let keys = [Some(keys.group), keys.text_hash].map(|hash| Some((keys.trace, hash?, keys.ts_ns)));
-        let (mut slot, mut is_repeated) = (None, false);
+        let mut slot = None;
+        let mut is_repeated = false;
         for key in keys.into_iter().flatten() {
             let neighbours = self.events_around(key);
             let repeated = neighbours.iter().find(|event| recording.repeats(&event.recording));

@@ -38,7 +38,8 @@ impl FormerGroups {
     /// the duration of `group`. Otherwise `group` may only seem to be later because of where the read data
     /// starts.
     pub fn has_begun_later(&self, group: &GroupStats, cutoff_ns: i64) -> bool {
-        let (first_ns, last_ns) = (group.first.ts_ns, group.last.ts_ns);
+        let first_ns = group.first.ts_ns;
+        let last_ns = group.last.ts_ns;
         let quiet_since_ns = first_ns.saturating_sub(last_ns.saturating_sub(first_ns));
         first_ns > cutoff_ns && self.of(group).any(|former_ns| *former_ns < cutoff_ns.max(quiet_since_ns))
     }

@@ -67,8 +67,8 @@ impl Scope {
 fn line_selections() -> Result<[(Vec<Predicate>, bool); 4]> {
     let test = |name, op, value| Matcher::new(name, op, value).map(Predicate::Metadata);
     let other_level = test(DETECTED_LEVEL, MatchOp::NotRegex, ERROR_LEVELS)?;
-    let (no_type, no_message) =
-        (test("exception_type", MatchOp::Equal, "")?, test("exception_message", MatchOp::Equal, "")?);
+    let no_type = test("exception_type", MatchOp::Equal, "")?;
+    let no_message = test("exception_message", MatchOp::Equal, "")?;
     let any = error_texts().map(|text| Needle::text(text.as_bytes())).collect();
     let crash = Predicate::Line(LineFilter { negated: false, any });
     Ok([
@@ -133,7 +133,8 @@ impl Reader {
         scope: &Scope,
         has_no_level: bool,
     ) -> Result<Collector> {
-        let (signal, stats) = (selection.signal, selection.stats.clone());
+        let signal = selection.signal;
+        let stats = selection.stats.clone();
         let range = selection.range;
         let (rows_max, noun) = match signal {
             Signal::Line | Signal::Sample => (LINES_MAX, "Log lines"),
@@ -175,7 +176,8 @@ impl Reader {
                     format!("there are more than {rows_max}")
                 };
                 if !collector.is_looking_back {
-                    let (from, to) = (rfc3339(range.start_ns), rfc3339(bound_ns));
+                    let from = rfc3339(range.start_ns);
+                    let to = rfc3339(bound_ns);
                     collector.note(format!(
                         "{noun} from {from} to {to} were not all read: {reason}. Choose a service or a shorter range."
                     ));
@@ -187,7 +189,9 @@ impl Reader {
 
     /// The next runs with their memory. They have fewer than [`BATCH_ROWS`] rows only at the end.
     async fn next_batch(&self, runs: &mut RunStream) -> Result<(Vec<Run>, Lease)> {
-        let (mut batch, mut held, mut rows) = (Vec::new(), self.memory.lease(0)?, 0);
+        let mut batch = Vec::new();
+        let mut held = self.memory.lease(0)?;
+        let mut rows = 0;
         while rows < BATCH_ROWS
             && let Some(run) = runs.try_next().await?
         {

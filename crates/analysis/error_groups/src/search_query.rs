@@ -59,7 +59,8 @@ pub fn log_selector(service: &str, conditions: &[Condition<'_>]) -> String {
 /// line.
 pub fn of_line(service: &str, exception: &Exception, line: &str, metadata: LabelsRef<'_>) -> Query {
     let mut text = log_selector(service, &[]);
-    let (function, literal) = (own_function(exception), longest_literal(&exception.message));
+    let function = own_function(exception);
+    let literal = longest_literal(&exception.message);
     let kind = exception.kind.as_str();
     let parts = if function.is_empty() || kind.is_empty() { [kind, &literal] } else { [kind, function] };
     let mut filters = String::new();
@@ -98,7 +99,8 @@ pub fn of_line(service: &str, exception: &Exception, line: &str, metadata: Label
 /// Builds the TraceQL query for an exception event. `kind` and `message` are the attributes of the event.
 pub fn of_event(service: &str, exception: &Exception, kind: &str, message: &str) -> Query {
     let mut text = opening(Signal::Span, service);
-    let (function, literal) = (own_function(exception), longest_literal(message));
+    let function = own_function(exception);
+    let literal = longest_literal(message);
     if !kind.is_empty() {
         text += &format!(" && event.exception.type={}", GoQuoted(cut(kind, 400)));
     }

@@ -50,7 +50,8 @@ pub struct Slices<'a> {
 
 /// Divides `range` at the multiples of `unit_ns` and at `border_ns`, newest part first.
 fn divide(range: TimeRange, unit_ns: i64, border_ns: i64) -> Vec<TimeRange> {
-    let (mut parts, mut end_ns) = (Vec::new(), range.end_ns);
+    let mut parts = Vec::new();
+    let mut end_ns = range.end_ns;
     while end_ns > range.start_ns {
         let aligned_ns = (end_ns - 1).saturating_sub((end_ns - 1).rem_euclid(unit_ns)).max(range.start_ns);
         let start_ns = if border_ns < end_ns { aligned_ns.max(border_ns) } else { aligned_ns };
@@ -94,7 +95,8 @@ impl<'a> Slices<'a> {
         let Some(access) = reader.cache.as_ref().filter(|_| SLICED_NS.contains(&range.length_ns())) else {
             return Ok(None);
         };
-        let (began, dependencies) = (Instant::now(), reader.dependencies(access, range).await?);
+        let began = Instant::now();
+        let dependencies = reader.dependencies(access, range).await?;
         if dependencies.bytes(range) <= reader.slice_bytes_max() {
             return Ok(None);
         }
@@ -173,7 +175,8 @@ impl<'a> Slices<'a> {
 
     /// Scans `slice`. If some of its spans have events after its margin, it is scanned again with the log lines of these times.
     async fn scan(&self, slice: TimeRange) -> Result<Collector> {
-        let (scope, range) = (self.scope(slice, &self.request.service), self.read_range(slice));
+        let scope = self.scope(slice, &self.request.service);
+        let range = self.read_range(slice);
         let first = self.reader.scan(self.collector(slice)?, range, &scope).await?;
         if first.late_minutes.is_empty() {
             return Ok(first);
@@ -271,7 +274,9 @@ impl<'a> Slices<'a> {
     /// The summary of `slice` from the cache, which then counts as covered. A summary of all services can also answer a request
     /// for a single service.
     fn cached(&mut self, slice: TimeRange) -> Option<Arc<Summary>> {
-        let (revision, service, cache) = (self.revision(slice)?, &self.request.service, &self.access.cache);
+        let revision = self.revision(slice)?;
+        let service = &self.request.service;
+        let cache = &self.access.cache;
         let summary = cache.get(&self.key(slice, service), revision).or_else(|| {
             let all = cache.get(&self.key(slice, ""), revision).filter(|all| all.has_all_of(service))?;
             Some(Arc::new(all.of_service(service)))

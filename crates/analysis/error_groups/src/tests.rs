@@ -104,7 +104,8 @@ impl World {
     }
 
     async fn append_span(&self, labels: &[(&str, &str)], span: &Span) {
-        let (mut body, metadata) = (Vec::new(), span.metadata());
+        let mut body = Vec::new();
+        let metadata = span.metadata();
         span.encode_body(&mut body);
         let row = RowRef { ts_ns: span.start_ns, body: &body, metadata: metadata.as_ref() };
         self.append(Signal::Span, labels, vec![row]).await;
@@ -133,7 +134,8 @@ async fn a_group_has_its_history_users_and_examples() {
         ];
         world.line("shop", ago(minutes), &format!("failed user_id={user}"), &metadata).await;
     }
-    let (request, marks) = (last_hour(), Marks::new());
+    let request = last_hour();
+    let marks = Marks::new();
     let list = world.reader.list(&request, &marks).await.unwrap();
     let [group] = &list.errors[..] else { panic!("{list:?}") };
     assert_eq!((group.count, group.users, group.is_new, &group.trace_id), (3, 2, false, &trace(10)));
@@ -338,7 +340,9 @@ impl Select for RecentOnly {
 
 #[tokio::test]
 async fn a_failed_look_back_keeps_the_list_and_postpones_the_alert() {
-    let (mut world, mut watch, none) = (World::new(), Watch::default(), Marks::new());
+    let mut world = World::new();
+    let mut watch = Watch::default();
+    let none = Marks::new();
     world.line("shop", ago(100), "fine", &[("detected_level", "info")]).await;
     world.line("shop", ago(5), "fresh", &[]).await;
     let healthy = world.reader.stores.clone();
@@ -352,7 +356,8 @@ async fn a_failed_look_back_keeps_the_list_and_postpones_the_alert() {
 
 #[tokio::test]
 async fn marks_follow_a_bucket_that_goes_back_to_an_older_version() {
-    let (bucket, tenant) = (bucket::Bucket::memory(), Tenant::single());
+    let bucket = bucket::Bucket::memory();
+    let tenant = Tenant::single();
     let open = || {
         MarkStore::new(
             Documents::open(&bucket, StateKind::Marks),
@@ -427,7 +432,9 @@ impl Select for AllLate {
 
 #[tokio::test]
 async fn an_error_is_new_for_fifteen_minutes_after_its_late_arrival() {
-    let (mut world, mut watch, none) = (World::new(), Watch::default(), Marks::new());
+    let mut world = World::new();
+    let mut watch = Watch::default();
+    let none = Marks::new();
     world.line("shop", ago(2000), "daily", &[]).await;
     world.line("shop", ago(100), "fine", &[("detected_level", "info")]).await;
     assert_eq!(world.news(&mut watch, &none, ago(1)).await, [""; 0]);
@@ -447,7 +454,9 @@ async fn an_error_is_new_for_fifteen_minutes_after_its_late_arrival() {
 
 #[tokio::test]
 async fn news_are_new_or_returned_errors() {
-    let (world, mut watch, none) = (World::new(), Watch::default(), Marks::new());
+    let world = World::new();
+    let mut watch = Watch::default();
+    let none = Marks::new();
     world.line("shop", ago(2000), "daily", &[]).await;
     world.line("shop", ago(100), "fine", &[("detected_level", "info")]).await;
     for (service, line) in [("shop", "daily"), ("shop", "fresh"), ("just-installed", "first")] {
@@ -457,8 +466,8 @@ async fn news_are_new_or_returned_errors() {
     assert_eq!(world.news(&mut watch, &none, ago(3)).await, ["new fresh"]);
     assert_eq!(world.news(&mut Watch::default(), &none, ago(3)).await, ["new fresh"], "after a restart");
     let id = exceptions::Exception::of_log("fresh", []).group_id("shop");
-    let (resolved, ignored) =
-        (marked(&id, MarkState::Resolved, ago(3)), marked(&id, MarkState::Ignored, ago(3)));
+    let resolved = marked(&id, MarkState::Resolved, ago(3));
+    let ignored = marked(&id, MarkState::Ignored, ago(3));
     assert_eq!(world.news(&mut watch, &resolved, ago(2)).await, [""; 0]);
     let first_state = async |marks| {
         world
@@ -488,7 +497,9 @@ async fn news_are_new_or_returned_errors() {
 
 #[tokio::test]
 async fn marks_are_shared_and_kept_apart() {
-    let (bucket, tenant, id) = (bucket::Bucket::memory(), Tenant::single(), "0123456789abcdef");
+    let bucket = bucket::Bucket::memory();
+    let tenant = Tenant::single();
+    let id = "0123456789abcdef";
     let open = || {
         MarkStore::new(
             Documents::open(&bucket, StateKind::Marks),
@@ -496,7 +507,8 @@ async fn marks_are_shared_and_kept_apart() {
             Clock::manual(NOW_NS),
         )
     };
-    let (one, other) = (open(), open());
+    let one = open();
+    let other = open();
     assert_eq!(other.list(&tenant, Subject::Error).await.unwrap(), Marks::new());
     one.set(&tenant, Subject::Error, id, MarkState::Resolved, "").await.unwrap();
     assert_eq!(other.list(&tenant, Subject::Error).await.unwrap(), marked(id, MarkState::Resolved, NOW_NS));
@@ -512,7 +524,8 @@ async fn marks_are_shared_and_kept_apart() {
 
 #[tokio::test]
 async fn the_teams_with_marks_are_limited() {
-    let (bucket, tenant) = (bucket::Bucket::memory(), Tenant::single());
+    let bucket = bucket::Bucket::memory();
+    let tenant = Tenant::single();
     let documents = Documents::open(&bucket, StateKind::Marks);
     for team in 1..crate::marks::DOCUMENTS_MAX {
         let empty = |_| Ok(tenant_state::Edit::Replace(b"{}".to_vec(), ()));
@@ -533,7 +546,9 @@ async fn the_teams_with_marks_are_limited() {
 
 #[tokio::test(start_paused = true)]
 async fn followed_marks_have_those_of_twenty_writers_until_the_tenant_is_removed() {
-    let (bucket, tenant, quotas) = (bucket::Bucket::memory(), Tenant::single(), quota::Quotas::default());
+    let bucket = bucket::Bucket::memory();
+    let tenant = Tenant::single();
+    let quotas = quota::Quotas::default();
     let nodes = [(); 3].map(|()| {
         MarkStore::new(
             Documents::open(&bucket.reconnect(), StateKind::Marks),

@@ -193,7 +193,8 @@ impl Reader {
                 // The merges have changed which groups are new, so the watch starts again, as after a restart.
                 *watch = Watch { merges, ..Watch::default() };
             }
-            let (oldest_ns, end_ns) = (now_ns.saturating_sub(NEWS_NS), now_ns.saturating_sub(DELAY_NS));
+            let oldest_ns = now_ns.saturating_sub(NEWS_NS);
+            let end_ns = now_ns.saturating_sub(DELAY_NS);
             // Continues from the previous call if that ended within the last 15 minutes, and otherwise starts
             // afresh.
             let read = watch.read.filter(|read| (oldest_ns..=end_ns).contains(&read.end_ns));

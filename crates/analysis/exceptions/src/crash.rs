@@ -30,7 +30,8 @@ pub fn may_be_crash(line: &str) -> bool {
 pub(crate) fn of_exhausted_heap(text: &str) -> Option<Exception> {
     let text = crate::cut(text, crate::TEXT_BYTES_MAX);
     text.lines().find(|line| line.starts_with("FATAL ERROR: ") && line.ends_with(EXHAUSTED_HEAP))?;
-    let (message, stack_trace) = (EXHAUSTED_HEAP.to_owned(), text.trim_end().to_owned());
+    let message = EXHAUSTED_HEAP.to_owned();
+    let stack_trace = text.trim_end().to_owned();
     Some(Exception { message, stack_trace, language: Some(Language::Node), ..Exception::default() })
 }
 

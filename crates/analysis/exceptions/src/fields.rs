@@ -72,7 +72,8 @@ impl Fields {
 
     /// Parses a line that consists only of `name=value` pairs.
     fn parse_pairs(line: &str) -> Option<Self> {
-        let (mut rest, mut fields) = (line, Self::default());
+        let mut rest = line;
+        let mut fields = Self::default();
         while let Some((name, value, after)) = take_pair(rest) {
             fields.add(name, value);
             rest = after.trim_start_matches(' ');
@@ -168,7 +169,8 @@ pub(crate) fn fingerprint_in(line: &str) -> String {
 
 /// A frame of Log4j's JSON layout, as Java prints it.
 fn log4j_frame(frame: &Value) -> Option<String> {
-    let (class, method) = (frame["class"].as_str()?, frame["method"].as_str()?);
+    let class = frame["class"].as_str()?;
+    let method = frame["method"].as_str()?;
     let file = frame["file"].as_str().unwrap_or("Unknown Source");
     let line = frame["line"].as_u64().map_or_else(String::new, |line| format!(":{line}"));
     Some(format!("\tat {class}.{method}({file}{line})"))

@@ -91,7 +91,8 @@ pub(crate) fn host_of(exception: &Exception) -> Option<Host> {
     let port = address[host.len()..].strip_prefix(':').and_then(|port| port.parse::<u16>().ok());
     // A host counts as internal if it has no dot, a private top-level domain, or a port other than 80
     // and 443.
-    let (has_port, host) = (port.is_some_and(|port| !matches!(port, 80 | 443)), host.trim_end_matches('.'));
+    let has_port = port.is_some_and(|port| !matches!(port, 80 | 443));
+    let host = host.trim_end_matches('.');
     let is_private = host.rsplit_once('.').is_none_or(|(_, domain)| PRIVATE_DOMAINS.contains(&domain));
     Some(Host { pattern: pattern_of(host), is_internal: is_private || has_port })
 }
@@ -101,7 +102,8 @@ pub(crate) fn without_host(exception: &Exception) -> u64 {
     let parts = if exception.custom_fingerprint.is_empty() {
         let root = Root::of(exception);
         let status = status::find(root.message).unwrap_or("");
-        let (frames, reason) = (root.frame_names().join("\n"), pattern_of(&exception.reason));
+        let frames = root.frame_names().join("\n");
+        let reason = pattern_of(&exception.reason);
         ["\0computed", root.kind, &frames, &root.source_words(), &root.message_part(), status, &reason]
             .join("\0")
     } else {

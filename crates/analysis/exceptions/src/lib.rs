@@ -107,7 +107,8 @@ impl Exception {
     /// trace supplies a missing type or message. Returns `None` if all are empty.
     pub fn from_parts(kind: &str, message: &str, stack_trace: &str) -> Option<Self> {
         let stack_trace = cut(stack_trace, TEXT_BYTES_MAX);
-        let (kind, message) = (kind.trim(), message.trim());
+        let kind = kind.trim();
+        let message = message.trim();
         let mut exception = stack::parse(stack_trace).unwrap_or_else(|| {
             let first = stack_trace.trim_start().lines().next().unwrap_or("");
             let (kind, message) = stack::find_header(first).unwrap_or(("", first));
@@ -213,7 +214,8 @@ impl Exception {
     /// error fields do.
     fn from_fields_or_text(fields: Option<&Fields>, line: &str) -> Option<Self> {
         let Some(fields) = fields else { return Self::from_text(line) };
-        let (kind, error) = (fields.first(ERROR_TYPE), fields.first(ERROR));
+        let kind = fields.first(ERROR_TYPE);
+        let error = fields.first(ERROR);
         let stacks = fields.all(STACK_TRACE).chain(fields.all(ERROR));
         let mut texts = stacks.chain(fields.all(MESSAGE));
         let Some(mut exception) =
@@ -238,7 +240,8 @@ impl Exception {
 
     /// Keeps the text of an error field, unless it only repeats the exception.
     fn with_reason(mut self, error: &str) -> Self {
-        let (error, message) = (error.trim().lines().next().unwrap_or(""), self.message.lines().next());
+        let error = error.trim().lines().next().unwrap_or("");
+        let message = self.message.lines().next();
         let error = cut(error, MESSAGE_BYTES_MAX);
         let is_repeated = message.is_some_and(|message| error.contains(message) || message.contains(error));
         if !is_repeated && !self.stack_trace.contains(error) {

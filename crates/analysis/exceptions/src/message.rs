@@ -34,7 +34,8 @@ pub fn has_error_level(line: &str) -> bool {
 
 /// Joins two texts as `first: second`, or returns just one of them if it already says everything.
 pub(crate) fn join(first: &str, second: &str) -> String {
-    let (first, second) = (cut(first, MESSAGE_BYTES_MAX), cut(second, MESSAGE_BYTES_MAX));
+    let first = cut(first, MESSAGE_BYTES_MAX);
+    let second = cut(second, MESSAGE_BYTES_MAX);
     if first.contains(second) {
         first.to_owned()
     } else if second.starts_with(first) {
@@ -82,11 +83,14 @@ pub(crate) fn of_text(text: &str) -> &str {
 /// The prefix must begin with a time or a level. Only after that are brackets, ids, pairs, process ids and
 /// logger names skipped, because a message could begin with any of these.
 fn without_prefix(line: &str) -> &str {
-    let (mut rest, mut has_time, mut has_level) = (line, false, false);
+    let mut rest = line;
+    let mut has_time = false;
+    let mut has_level = false;
     for _ in 0..PREFIX_TOKENS_MAX {
         let (token, after) = take_token(rest);
         let (next, after_next) = take_token(after);
-        let (has_prefix, bare) = (has_time || has_level, token.trim_matches(['[', ']', ':', ',', '<', '>']));
+        let has_prefix = has_time || has_level;
+        let bare = token.trim_matches(['[', ']', ':', ',', '<', '>']);
         // A line has only one level. In "ERROR Error in handler", the second word belongs to the message. A
         // level must also stand out from ordinary text: by brackets or punctuation, by upper case, or by a
         // following tab.
@@ -122,7 +126,8 @@ fn without_prefix(line: &str) -> &str {
 
 /// Splits a word, or a bracket with all that it contains, from the start of `text`.
 fn take_token(text: &str) -> (&str, &str) {
-    let (is_bracket, mut depth) = (text.starts_with('['), 0usize);
+    let is_bracket = text.starts_with('[');
+    let mut depth = 0usize;
     let end = text.find(|c: char| {
         match c {
             '[' if is_bracket => depth += 1,

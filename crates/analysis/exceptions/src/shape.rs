@@ -9,7 +9,9 @@ const VALUE_BYTES_MAX: usize = 256;
 /// Appends `text` to `shape` without its words that have digits, such as times, ids and line numbers. Status codes and a custom
 /// fingerprint stay.
 pub fn push_shape(shape: &mut Vec<u8>, text: &[u8]) {
-    let (mut word_start, mut has_digit, mut has_error_object) = (shape.len(), false, false);
+    let mut word_start = shape.len();
+    let mut has_digit = false;
+    let mut has_error_object = false;
     // Each word is copied, and removed again at its end if it has a digit. The extra zero byte ends the last
     // word.
     for (at, byte) in text.iter().copied().chain([0]).enumerate() {
@@ -18,7 +20,8 @@ pub fn push_shape(shape: &mut Vec<u8>, text: &[u8]) {
             shape.push(byte);
             continue;
         }
-        let (word, (before, after)) = (&shape[word_start..], text.split_at(at));
+        let word = &shape[word_start..];
+        let (before, after) = text.split_at(at);
         if has_digit {
             if word.len() != 3 || !status::is_at(text, at - 3) {
                 shape.truncate(word_start);

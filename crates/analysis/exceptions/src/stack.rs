@@ -22,7 +22,8 @@ pub fn parse(text: &str) -> Option<Exception> {
     let (language, chain) = parsers.iter().find_map(|parse| parse(text))?;
     let mut chain = chain.into_iter();
     let Cause { kind, message, frames, .. } = chain.next()?;
-    let (language, causes) = (Some(language), chain.collect());
+    let language = Some(language);
+    let causes = chain.collect();
     Some(Exception { kind, message, language, frames, causes, ..Exception::default() })
 }
 
@@ -79,12 +80,14 @@ fn find_custom_header(line: &str) -> Option<(&str, &str)> {
 }
 
 fn new_cause(kind: &str, message: &str) -> Cause {
-    let (kind, message) = (cut(kind, NAME_BYTES_MAX), cut(message.trim(), MESSAGE_BYTES_MAX));
+    let kind = cut(kind, NAME_BYTES_MAX);
+    let message = cut(message.trim(), MESSAGE_BYTES_MAX);
     Cause { kind: kind.to_owned(), message: message.to_owned(), ..Cause::default() }
 }
 
 fn new_frame(language: Language, function: &str, file: &str, line: Option<u32>) -> Frame {
-    let (function, file) = (cut(function, NAME_BYTES_MAX), cut(file, NAME_BYTES_MAX));
+    let function = cut(function, NAME_BYTES_MAX);
+    let file = cut(file, NAME_BYTES_MAX);
     let is_library = library::contains(language, function, file);
     Frame { function: function.to_owned(), file: file.to_owned(), line, is_library, source: String::new() }
 }
@@ -97,7 +100,8 @@ fn push_frame(cause: &mut Cause, frame: Frame) {
 
 /// Splits `file:line` or `file:line:column`.
 fn split_location(location: &str) -> (&str, Option<u32>) {
-    let (mut file, mut line) = (location, None);
+    let mut file = location;
+    let mut line = None;
     for _ in 0..2 {
         let Some((before, Ok(number))) = file.rsplit_once(':').map(|(before, last)| (before, last.parse()))
         else {

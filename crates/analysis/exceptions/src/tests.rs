@@ -61,7 +61,8 @@ fn stack_traces_of_all_runtimes_are_parsed() {
 #[test]
 fn every_carrier_gives_the_same_fingerprint() {
     for text in ALL {
-        let (expected, quoted) = (of(text).fingerprint(), serde_json::to_string(text).unwrap());
+        let expected = of(text).fingerprint();
+        let quoted = serde_json::to_string(text).unwrap();
         for line in [
             format!("2026-01-02 03:04:05,678 ERROR [main] com.shop.Api - Request 17 failed\n{text}"),
             format!(r#"{{"level":"error","message":"Request failed","stack_trace":{quoted}}}"#),
@@ -167,7 +168,8 @@ fn types_of_any_name_are_found_after_a_prefix() {
         ("checkout failed: ", "CardDeclined: card 42\n    at pay (/app/shop.js:2:22)"),
         ("Unhandled exception. ", "Shop.Declined: card 42\n   at Shop.Pay.Run() in /src/Pay.cs:line 2"),
     ] {
-        let (found, bare) = (of(&format!("{prefix}{stack}")), of(stack));
+        let found = of(&format!("{prefix}{stack}"));
+        let bare = of(stack);
         assert_eq!(Some(&*found.kind), stack.split([':', '\n']).next());
         assert_eq!(found.fingerprint(), bare.fingerprint());
     }

@@ -36,8 +36,9 @@ impl Alert {
     /// Each number in `expression` is tried as the threshold, until the normalised expressions are equal.
     pub fn threshold_in(&self, expression: &str) -> Option<f64> {
         self.threshold.as_ref()?;
-        let (expr, wanted, mut numbers) =
-            (query::parse(&unquote_names(expression)).ok()?, shape(expression), Vec::new());
+        let expr = query::parse(&unquote_names(expression)).ok()?;
+        let wanted = shape(expression);
+        let mut numbers = Vec::new();
         // An edited rule may be huge, and each number costs a parse of the alert.
         if query::named_selectors(&expr).len() != query::metric_names(&self.expr).len() {
             return None;
@@ -62,7 +63,8 @@ fn shape(expression: &str) -> Option<String> {
 
 /// Turns `{"a.b", c="d"}` back into `a_b{c="d"}`.
 fn unquote_names(expression: &str) -> String {
-    let (mut result, mut rest) = (String::new(), expression);
+    let mut result = String::new();
+    let mut rest = expression;
     while let Some((before, after)) = rest.split_once("{\"") {
         let is_in_name = |c: char| c.is_ascii_alphanumeric() || "._:".contains(c);
         let (name, after_name) = after.split_at(after.find(|c| !is_in_name(c)).unwrap_or(after.len()));

@@ -23,7 +23,8 @@ impl Integration {
     /// The dashboard, whose variables offer the values of the series of `selector`.
     pub(crate) fn grafana_json(&self, selector: &str, names: &StoredNames) -> Option<Value> {
         let dashboard = self.dashboard.as_ref()?;
-        let (variables, selector) = (&dashboard.variables, names.apply(selector));
+        let variables = &dashboard.variables;
+        let selector = names.apply(selector);
         let variables =
             variables.iter().enumerate().map(|(at, one)| variable(one, &selector, &variables[..at]));
         let all = [current_values(&dashboard.panels), dashboard.panels.clone()].concat();
@@ -122,7 +123,8 @@ fn current_values(panels: &[Panel]) -> Vec<Panel> {
     let count = panels.iter().filter(|panel| panel.current.is_some()).count();
     let width = Some(COLUMNS / count.clamp(1, CURRENT_VALUES_PER_ROW) as u8);
     let stat = |panel: &Panel| {
-        let (Current { title, of }, first) = (panel.current.clone()?, panel.queries.first()?);
+        let Current { title, of } = panel.current.clone()?;
+        let first = panel.queries.first()?;
         let function = match of {
             Reduction::Min | Reduction::Up => "min",
             Reduction::Max => "max",
@@ -179,12 +181,15 @@ fn positions(panels: &[Panel]) -> Vec<Value> {
         PanelKind::Stat => 4,
         _ => 8,
     };
-    let (mut positions, mut rest, mut y) = (Vec::new(), panels, 0);
+    let mut positions = Vec::new();
+    let mut rest = panels;
+    let mut y = 0;
     while !rest.is_empty() {
         let fits = |count: &usize| rest[..*count].iter().map(width).sum::<u32>() <= COLUMNS.into();
         let row;
         (row, rest) = rest.split_at((1..=rest.len()).take_while(fits).last().unwrap_or(1));
-        let (h, mut x) = (row.iter().map(height).max().unwrap_or(0), 0);
+        let h = row.iter().map(height).max().unwrap_or(0);
+        let mut x = 0;
         for panel in row {
             positions.push(json!({"x": x, "y": y, "w": width(panel), "h": h}));
             x += width(panel);

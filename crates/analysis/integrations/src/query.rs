@@ -31,7 +31,8 @@ pub fn references(text: &str) -> impl Iterator<Item = (Range<usize>, &str)> {
 
 /// Replaces parts of `text`, which are in ascending order and do not overlap.
 fn splice(text: &str, edits: impl Iterator<Item = (Range<usize>, String)>) -> String {
-    let (mut result, mut copied) = (String::new(), 0);
+    let mut result = String::new();
+    let mut copied = 0;
     for (place, replacement) in edits {
         result.push_str(text.get(copied..place.start).unwrap_or_default());
         result.push_str(&replacement);
@@ -104,7 +105,8 @@ pub fn metric_names(text: &str) -> Vec<String> {
 pub fn rename_metrics(text: &str, rename: &dyn Fn(&str) -> Option<String>) -> String {
     let Ok(expr) = parse(text) else { return text.to_owned() };
     let edits = named_selectors(&expr).into_iter().filter_map(|selector| {
-        let (name, start) = (rename(&selector.name)?, selector.span.start as usize);
+        let name = rename(&selector.name)?;
+        let start = selector.span.start as usize;
         let end = start + selector.name.len();
         if !name.contains('.') {
             return Some((start..end, name));

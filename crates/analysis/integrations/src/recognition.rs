@@ -49,7 +49,8 @@ impl Recogniser {
         });
         // Without the matcher, which may be too large for a regular expression, all names are read.
         let stored = self.names(Vec::from_iter(matcher.clone())).await?;
-        let (mut recognised, has_services) = (Vec::new(), self.has_services().await?);
+        let mut recognised = Vec::new();
+        let has_services = self.has_services().await?;
         for integration in catalog.iter().collect::<Vec<_>>() {
             if (integration.for_all_services && has_services)
                 || self.selector_among(integration, &stored).await?.is_some()

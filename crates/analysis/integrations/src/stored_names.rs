@@ -62,7 +62,8 @@ pub(crate) fn common_name(name: &str) -> String {
 
 /// Whether a pipeline could have turned one name into the other. A pipeline may add or remove a unit, but does not change it.
 fn is_variant(written: &str, stored: &str) -> bool {
-    let ((stem, unit, part), (other_stem, other_unit, other_part)) = (parts(written), parts(stored));
+    let (stem, unit, part) = parts(written);
+    let (other_stem, other_unit, other_part) = parts(stored);
     (stem, part) == (other_stem, other_part)
         && (unit == other_unit || unit.is_empty() || other_unit.is_empty())
 }
@@ -71,6 +72,8 @@ fn is_variant(written: &str, stored: &str) -> bool {
 pub(crate) fn variants_matcher(names: &BTreeSet<String>) -> Result<Matcher> {
     let stems: BTreeSet<_> = names.iter().map(|name| parts(name).0.replace('_', "[._]")).collect();
     let optional = |suffixes: [&str; 3]| format!("({})?", suffixes.join("|").replace('_', "[._]"));
-    let (stems, unit, part) = (Vec::from_iter(stems).join("|"), optional(UNITS), optional(HISTOGRAM_PARTS));
+    let stems = Vec::from_iter(stems).join("|");
+    let unit = optional(UNITS);
+    let part = optional(HISTOGRAM_PARTS);
     Matcher::new(METRIC_NAME, MatchOp::Regex, &format!("({stems}){unit}{part}([._]total)?"))
 }

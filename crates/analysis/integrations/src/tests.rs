@@ -135,8 +135,8 @@ fn the_threshold_is_found_again_unless_the_expression_is_edited() {
 #[test]
 fn a_rule_is_similar_to_an_alert_about_the_same_metric() {
     let disk = "(size - free) / (size - free + avail) > $threshold unless readonly == 1";
-    let (down, silent) =
-        ("db_up == 0 or (up == 0 and db_up offset 1h)", "last_over_time(free[1h]) unless free");
+    let down = "db_up == 0 or (up == 0 and db_up offset 1h)";
+    let silent = "last_over_time(free[1h]) unless free";
     let recorded = promql_syntax::parse("max(waiting) * on (pod) group_left () owner").unwrap();
     let cycle = promql_syntax::parse("cycle + cycle").unwrap();
     let recordings = Recordings::from([("pod:waiting", vec![&recorded]), ("cycle", vec![&cycle])]);

@@ -8,7 +8,8 @@ use serde_json::{Value, json};
 pub fn metrics(reports: &[Report]) -> String {
     let rows =
         reports.iter().flat_map(|report| report.rows.iter().map(move |row| (labels(report, row), row)));
-    let (rows, mut text) = (Vec::from_iter(rows), String::new());
+    let rows = Vec::from_iter(rows);
+    let mut text = String::new();
     let mut gauge = |name: &str, help: &str, series: Vec<(String, u64)>| {
         text += &format!("# HELP {name} {help}\n# TYPE {name} gauge\n");
         text.extend(series.iter().map(|(labels, value)| format!("{name}{{{labels}}} {value}\n")));

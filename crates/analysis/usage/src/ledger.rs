@@ -129,7 +129,8 @@ impl Ledger {
     /// Returns the saved totals that the reader may see.
     async fn saved(&self, source: &Source, month: &Month) -> Result<MonthTotals> {
         let (_, mut totals) = self.documents.read::<MonthTotals>(&month.document(source)).await?;
-        let (policy, signal) = (source.policy.clone(), source.signal);
+        let policy = source.policy.clone();
+        let signal = source.signal;
         let mut erasures = self.erasures.of(&source.tenant, signal)?;
         // After a request was processed, the remaining names belong to newer rows, so only unprocessed requests apply.
         erasures.retain(|erasure| {

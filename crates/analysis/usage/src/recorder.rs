@@ -81,7 +81,8 @@ impl Recorder {
     }
 
     pub(crate) fn record(&self, tenant: &Tenant, selector: Selector, reader: Reader) {
-        let (now_ms, mut unsaved) = (self.clock.now_ns() / MS_NS, self.unsaved.lock());
+        let now_ms = self.clock.now_ns() / MS_NS;
+        let mut unsaved = self.unsaved.lock();
         if unsaved.is_half_full() {
             self.half_full.notify_waiters();
         }
@@ -148,7 +149,8 @@ impl Select for RecordingSelect {
             self.record(&selection.tenant, signal, conditions);
         } else if let [Predicate::Key(_)] = selection.predicates[..] {
             // A trace is opened without a selector, so its spans tell which services were read.
-            let (view, tenant) = (self.clone(), selection.tenant.clone());
+            let view = self.clone();
+            let tenant = selection.tenant.clone();
             return Box::pin(self.store.select(selection).inspect_ok(move |run| {
                 let mut owners = run.stream.labels.iter().filter(|(name, _)| names_owner(name)).peekable();
                 if owners.peek().is_some() {

@@ -56,7 +56,8 @@ pub struct ReportRequest {
 impl ReportRequest {
     /// Asks for all rows without details, the largest first.
     pub fn new(by: Dimension, range: TimeRange, reads: Option<Arc<ReadLog>>) -> Self {
-        let (order, limit) = (Order::MostBytes, usize::MAX);
+        let order = Order::MostBytes;
+        let limit = usize::MAX;
         Self { by, range, filters: Vec::new(), is_detailed: false, only_unread: false, order, limit, reads }
     }
 
@@ -177,7 +178,10 @@ fn sort(rows: &mut [Row], order: Order) {
 }
 
 fn finish(tally: &Tally, mut rows: Vec<Row>, warnings: Vec<String>) -> Report {
-    let (source, request, total, row_count) = (&tally.source, &tally.request, tally.total(), rows.len());
+    let source = &tally.source;
+    let request = &tally.request;
+    let total = tally.total();
+    let row_count = rows.len();
     sort(&mut rows, request.order);
     rows.truncate(request.limit);
     if request.is_detailed {

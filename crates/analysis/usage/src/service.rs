@@ -171,7 +171,8 @@ impl UsageService {
         let now_ms = self.parts.clock.now_ns() / MS_NS;
         // Queries wait for the lock of the recorder, so it is held for one tenant at a time.
         let can_wait = |tenant: &Tenant| {
-            let (saved, unsaved) = (self.saved_rule_reads.lock(), self.recorder.unsaved.lock());
+            let saved = self.saved_rule_reads.lock();
+            let unsaved = self.recorder.unsaved.lock();
             saved
                 .get(tenant)
                 .zip(unsaved.logs.get(tenant))
@@ -214,12 +215,14 @@ impl UsageService {
 
     /// Removes the data that a due delete request covers from all versions of the tenant's documents.
     async fn erase_documents(&self, erasure: &Erasure) -> Result<()> {
-        let (tenant, documents) = (erasure.tenant(), &self.documents.documents);
+        let tenant = erasure.tenant();
+        let documents = &self.documents.documents;
         let names = documents.versions(tenant.as_str()).await?;
         if names.is_empty() {
             return Ok(());
         }
-        let (reads, request) = (reads_document(tenant), erasure.clone());
+        let reads = reads_document(tenant);
+        let request = erasure.clone();
         if names.contains_key(&reads) {
             let erase = move |log: &mut ReadLog| {
                 *log = merged(ReadLog::default(), std::mem::take(log));

@@ -65,7 +65,8 @@ impl Uncertainty {
 
     /// Returns the minimum and maximum number of rows, if either is far from the estimate `rows`.
     pub(crate) fn notable_bounds(self, rows: u64) -> Option<[u64; 2]> {
-        let (least, most) = (rows.saturating_sub(self.fewer_rows), rows.saturating_add(self.more_rows));
+        let least = rows.saturating_sub(self.fewer_rows);
+        let most = rows.saturating_add(self.more_rows);
         (least.saturating_mul(Self::NOTABLE_FACTOR) < rows
             || most > rows.saturating_mul(Self::NOTABLE_FACTOR))
         .then_some([least, most])

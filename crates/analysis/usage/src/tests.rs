@@ -40,7 +40,8 @@ struct Fixture {
 
 impl Fixture {
     fn new() -> Self {
-        let (store, clock) = (Arc::new(MemoryStore::new()), Clock::manual(MARCH_NS));
+        let store = Arc::new(MemoryStore::new());
+        let clock = Clock::manual(MARCH_NS);
         Self { store, bucket: Bucket::memory(), clock, limits: Limits::default(), erasures: Vec::new() }
     }
 
@@ -107,7 +108,8 @@ impl Fixture {
     }
 
     async fn csv(&self, month: &str, selectors: &[&str]) -> Vec<String> {
-        let (node, month) = (self.node(true), Month::parse(month).unwrap());
+        let node = self.node(true);
+        let month = Month::parse(month).unwrap();
         let text =
             ledger::csv(Some(node.ledger()), vec![self.source(selectors)], &month, Dimension::Team).await;
         text.unwrap().lines().skip(1).map(str::to_owned).collect()
@@ -117,7 +119,8 @@ impl Fixture {
 #[test]
 fn the_parts_of_a_run_add_up() {
     for (min_ns, max_ns) in [(5, 5), (0, 9), (3, 1000), (i64::MIN, i64::MAX - 1)] {
-        let (run, mut sum) = (RunStats { min_ns, max_ns, rows: 7, bytes: u64::MAX }, Volume::default());
+        let run = RunStats { min_ns, max_ns, rows: 7, bytes: u64::MAX };
+        let mut sum = Volume::default();
         for ends in [i64::MIN, 4, 5, 6, 500, i64::MAX].windows(2) {
             sum.add(Volume::of_run(&run, TimeRange::new(ends[0], ends[1])));
         }
@@ -127,11 +130,15 @@ fn the_parts_of_a_run_add_up() {
 
 #[tokio::test]
 async fn a_report_equals_a_count_of_the_lines() {
-    let (fixture, mut random) = (Fixture::new(), Random(1));
-    let (names, mut expected) = (["a", "b", "c"], [[Volume::default(); 96]; 3]);
+    let fixture = Fixture::new();
+    let mut random = Random(1);
+    let names = ["a", "b", "c"];
+    let mut expected = [[Volume::default(); 96]; 3];
     for pod in 0..300 {
-        let (service, hour, rows, bytes) =
-            (random.below(3), random.below(96), 1 + random.below(5), random.below(50));
+        let service = random.below(3);
+        let hour = random.below(96);
+        let rows = 1 + random.below(5);
+        let bytes = random.below(50);
         let line = |at| (MARCH_NS + (hour as i64 - 48) * HOUR_NS + at as i64, "x".repeat(bytes));
         let labels = [(["app", "job"][pod % 2], names[service]), ("pod", &pod.to_string())];
         fixture.push(&labels, &Vec::from_iter((0..rows).map(line))).await;
@@ -164,7 +171,8 @@ async fn an_uncertain_estimate_has_bounds_around_the_truth() {
 
 #[tokio::test]
 async fn a_rule_over_all_services_leaves_them_unread() {
-    let (fixture, mut log) = (Fixture::new(), reads::ReadLog::default());
+    let fixture = Fixture::new();
+    let mut log = reads::ReadLog::default();
     for app in ["named", "other"] {
         fixture.push(&[("app", app)], &[(MARCH_NS, "x".to_owned())]).await;
     }
@@ -244,7 +252,8 @@ async fn days_for_which_there_is_no_time_are_estimated() {
 
 #[tokio::test]
 async fn patterns_are_within_a_tenth_of_their_real_bytes() {
-    let (fixture, mut random) = (Fixture::new(), Random(1));
+    let fixture = Fixture::new();
+    let mut random = Random(1);
     let line = |at: i64| match random.below(3) {
         0 => (MARCH_NS + at * 9 * SECOND_NS, format!("order {at:04} was paid with the usual card")),
         _ => (MARCH_NS + at * 9 * SECOND_NS, format!("GET /health {at:04}")),
@@ -273,7 +282,8 @@ async fn a_proposed_retention_is_shorter_and_spares_exceptions() {
         (r#"{service_name="shop"}"#, 5, 1, None),
         (r#"{service_name="shop"}"#, 5, 0, None),
     ] {
-        let (selector, period) = (selector.to_owned(), Period(days * DAY_NS));
+        let selector = selector.to_owned();
+        let period = Period(days * DAY_NS);
         fixture.limits.retention_stream =
             vec![StreamRetention { selector, priority, period, signal: "logs".into() }];
         let report = fixture.report(Dimension::Service).await;
@@ -314,7 +324,8 @@ async fn a_proposed_rule_spares_server_errors_in_common_formats() {
     for (line, field) in lines.map(|line| (line, "a")).into_iter().chain(fields.map(|field| ("done", field)))
     {
         for status in ["200", "503"] {
-            let (body, metadata) = (line.replace("STATUS", status), Labels::from_pairs([(field, status)]));
+            let body = line.replace("STATUS", status);
+            let metadata = Labels::from_pairs([(field, status)]);
             let row = RowRef { ts_ns: 0, body: body.as_bytes(), metadata: metadata.as_ref() };
             let is_selected = pipeline.line(&mut Scratch::default(), row).is_some();
             assert_eq!(is_selected, status == "200", "{body} {field}");
@@ -368,7 +379,8 @@ async fn too_many_groups_merge_without_changing_the_sums_of_teams() {
             .push(&[("team", ["a", "b"][app % 2]), ("app", &app.to_string())], &[(MARCH_NS, "a".into())])
             .await;
     }
-    let (source, day) = (fixture.source(&[]), TimeRange::new(MARCH_NS, MARCH_NS + DAY_NS));
+    let source = fixture.source(&[]);
+    let day = TimeRange::new(MARCH_NS, MARCH_NS + DAY_NS);
     let mut totals = MonthTotals::default().extend(&source, day).await.unwrap();
     totals.trim(2000);
     let of_team = totals.groups.iter().filter(|(group, _)| group.names[0] == "a");
@@ -393,7 +405,8 @@ async fn names_never_become_formulas() {
 
 #[tokio::test]
 async fn reads_of_nodes_add_up_and_a_pause_restarts_the_period() {
-    let (fixture, tenant) = (Fixture::new(), Tenant::single());
+    let fixture = Fixture::new();
+    let tenant = Tenant::single();
     for node in [fixture.node(true), fixture.node(true)] {
         fixture.read(&node, "fake", r#"{app="a"}"#);
         fixture.read(&node, "fake", r#"{app=~"[a-z].*", job!="a"}"#);
@@ -423,7 +436,8 @@ async fn reads_beyond_the_memory_restart_the_period() {
 
 #[test]
 fn golden_documents_stay_readable() {
-    let (reads, month) = (include_str!("golden/reads.json"), include_str!("golden/month.json"));
+    let reads = include_str!("golden/reads.json");
+    let month = include_str!("golden/month.json");
     assert_eq!(serde_json::to_string(&serde_json::from_str::<ReadLog>(reads).unwrap()).unwrap(), reads);
     assert_eq!(serde_json::to_string(&serde_json::from_str::<MonthTotals>(month).unwrap()).unwrap(), month);
 }
@@ -442,7 +456,8 @@ async fn a_read_of_span_metrics_is_a_read_of_their_spans() {
         (Reader::Rule, r#"requests_total{service="shop"}"#, &[]),
     ] {
         let fixture = Fixture::new();
-        let (node, memory) = (fixture.node(true), ByteBudget::unbounded("test"));
+        let node = fixture.node(true);
+        let memory = ByteBudget::unbounded("test");
         let all = Selection::new(Tenant::single(), Signal::Sample, TimeRange::ALL, memory);
         let store = node.recorder().unwrap().wrap(fixture.store.clone(), reader, &Policy::unrestricted());
         drop(store.select(Selection { matchers: promql_syntax::parse_selector(selector).unwrap(), ..all }));

@@ -53,8 +53,8 @@ pub async fn refresh(options: &ConfigSource) -> Result<bool> {
         }
         let mut is_complete = true;
         for module in modules.into_iter().filter(is_due) {
-            let (origin, programs) =
-                (masked::url(origin(&module)), options.programs_of(module.is_named_remotely));
+            let origin = masked::url(origin(&module));
+            let programs = options.programs_of(module.is_named_remotely);
             std::fs::create_dir_all(folder(options)).context("cannot make a folder for modules")?;
             match if module.is_git { pull(&module, &programs).await } else { download(&module).await } {
                 Ok(Update::None) => {}
@@ -191,8 +191,8 @@ async fn fetch<'s>(
     settings: &'s Value,
 ) -> Result<&'s str> {
     let git = |arguments| git(programs, folder, variables, arguments);
-    let (repository, revision) =
-        (text(settings, "repository"), settings["revision"].as_str().unwrap_or("HEAD"));
+    let repository = text(settings, "repository");
+    let revision = settings["revision"].as_str().unwrap_or("HEAD");
     let fetched = git(vec!["fetch", "--quiet", "--depth=1", "--", repository, revision]).await;
     let is_hash = revision.len() >= 4 && revision.bytes().all(|byte| byte.is_ascii_hexdigit());
     if fetched.is_ok() || !is_hash {
@@ -226,7 +226,8 @@ fn remove_stale_locks(folder: &Path) -> Result<()> {
 /// Returns the credentials for `git` as environment variables. If they were arguments, other users of the host could read them.
 fn credentials(settings: &Value) -> Result<Vec<(&'static str, String)>> {
     let mut variables = vec![("GIT_TERMINAL_PROMPT", "0".to_owned())];
-    let (basic, ssh) = (&settings["basic_auth"], &settings["ssh_key"]);
+    let basic = &settings["basic_auth"];
+    let ssh = &settings["ssh_key"];
     if !basic.is_null() {
         let pair = STANDARD.encode(format!("{}:{}", text(basic, "username"), text(basic, "password")));
         variables.push(("GIT_CONFIG_COUNT", "1".to_owned()));
@@ -288,7 +289,8 @@ mod tests {
 
     #[tokio::test]
     async fn a_module_of_a_web_server_is_followed_and_kept() {
-        let (dir, served) = (tempfile::tempdir().unwrap(), Arc::new(std::sync::Mutex::new(module("/a"))));
+        let dir = tempfile::tempdir().unwrap();
+        let served = Arc::new(std::sync::Mutex::new(module("/a")));
         let text = served.clone();
         let app = axum::Router::new().fallback(move || async move { text.lock().unwrap().clone() });
         let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
@@ -308,7 +310,8 @@ mod tests {
 
     #[tokio::test]
     async fn remote_modules_run_no_program() {
-        let (dir, served) = (tempfile::tempdir().unwrap(), Arc::new(std::sync::Mutex::new(module("/a"))));
+        let dir = tempfile::tempdir().unwrap();
+        let served = Arc::new(std::sync::Mutex::new(module("/a")));
         let text = served.clone();
         let app = axum::Router::new().fallback(move || async move { text.lock().unwrap().clone() });
         let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
@@ -350,7 +353,8 @@ mod tests {
     #[tokio::test]
     #[ignore = "needs git"]
     async fn a_module_of_a_repository_is_followed() {
-        let (dir, repository) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+        let dir = tempfile::tempdir().unwrap();
+        let repository = tempfile::tempdir().unwrap();
         git(&Programs::Any, repository.path(), &[], vec!["init", "--quiet"]).await.unwrap();
         let place = repository.path().display();
         let import = format!(

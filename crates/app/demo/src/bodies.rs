@@ -27,7 +27,8 @@ pub fn lines_body(activity: &Activity) -> Vec<u8> {
 /// The labels that `output`'s collector adds. Containers get the labels that the Helm chart gives them.
 fn labels(pod: &Pod, output: Output) -> Labels {
     let service = pod.service;
-    let (job, host) = (format!("shop/{service}"), format!("{service}-1"));
+    let job = format!("shop/{service}");
+    let host = format!("{service}-1");
     let in_cluster = [("namespace", "shop"), ("pod", pod.name.as_str())];
     let pairs = match output {
         Output::Exporter => {
@@ -56,7 +57,8 @@ pub fn traces_body(activity: &Activity) -> Vec<u8> {
         by_pod.entry(span.moment.pod(span.service)).or_default().push(span_json(span));
     }
     let resources = by_pod.iter().map(|(pod, spans)| {
-        let (attributes, spans) = (json!(pod.attributes().map(attribute)), spans.join(","));
+        let attributes = json!(pod.attributes().map(attribute));
+        let spans = spans.join(",");
         let scope = format!(r#"{{"scope":{{"name":"shop"}},"spans":[{spans}]}}"#);
         format!(r#"{{"resource":{{"attributes":{attributes}}},"scopeSpans":[{scope}]}}"#)
     });
@@ -70,7 +72,8 @@ fn attribute((name, value): (&str, &str)) -> Value {
 /// Formats the text directly, which is several times as fast as a tree of values. Only exceptions have characters to escape.
 fn span_json(span: &ShopSpan) -> String {
     let ShopSpan { trace_id, span_id, parent_id, name, start_ns, .. } = span;
-    let (kind, end_ns) = (span.kind as u8, start_ns + span.duration_ns);
+    let kind = span.kind as u8;
+    let end_ns = start_ns + span.duration_ns;
     let route = name.split_once(" /").filter(|_| span.kind == SpanKind::Server);
     let route =
         route.map(|(method, _)| [("http.request.method", method), ("http.route", &name[method.len() + 1..])]);

@@ -49,7 +49,8 @@ pub struct PastMetrics {
 impl PastMetrics {
     /// Begins at the Unix time `second`.
     pub fn new(second: i64) -> Self {
-        let (clock, buffer) = (Clock::manual(second * SECOND_NS), Arc::<SampleBuffer>::default());
+        let clock = Clock::manual(second * SECOND_NS);
+        let buffer = Arc::<SampleBuffer>::default();
         let metrics = SpanMetrics::new(
             buffer.clone(),
             Limits::default().fixed(),
@@ -92,7 +93,8 @@ fn add_span(batch: &mut BatchBuilder, span: &ShopSpan) {
         attributes: span.attributes.iter().copied().map(text).collect(),
         ..Span::default()
     };
-    let (mut body, mut origin) = (Vec::new(), Origin::default());
+    let mut body = Vec::new();
+    let mut origin = Origin::default();
     stored.encode_body(&mut body);
     origin.resource.attributes = span.moment.pod(span.service).attributes().map(text).into();
     batch.add_row(RowRef { ts_ns: span.start_ns, body: &body, metadata: stored.metadata().as_ref() });

@@ -41,7 +41,8 @@ pub fn start(preferred_port: Option<u16>) -> Result<u16> {
 /// Reads the whole request first, because closing a socket with unread bytes resets the connection.
 async fn answer(mut stream: TcpStream) -> std::io::Result<()> {
     let mut request = BufReader::new((&mut stream).take(REQUEST_BYTES_MAX));
-    let (mut line, mut body_bytes) = (String::new(), 0);
+    let mut line = String::new();
+    let mut body_bytes = 0;
     while request.read_line(&mut line).await? > "\r\n".len() {
         if let Some(value) = line.to_ascii_lowercase().strip_prefix("content-length:") {
             body_bytes = value.trim().parse().unwrap_or(0);

@@ -75,15 +75,19 @@ impl DemoSender {
         // An earlier start may have left span metrics, so they are generated only from where those end. Two
         // counters in one series would look like resets.
         let query = "ceil(max(max_over_time(timestamp(traces_spanmetrics_calls_total)[1h:1m])))";
-        let (past, counted_until) = (PastMetrics::new(second), self.ask(query).await.unwrap_or(0));
-        let (mut is_live, mut is_loaded) = (false, false);
-        let (mut history, mut series) = (Vec::new(), BTreeSet::new());
+        let past = PastMetrics::new(second);
+        let counted_until = self.ask(query).await.unwrap_or(0);
+        let mut is_live = false;
+        let mut is_loaded = false;
+        let mut history = Vec::new();
+        let mut series = BTreeSet::new();
         loop {
             let now = Clock::System.now_ns() / SECOND_NS;
             // The data for a second is sent once that second is over and its requests have finished.
             let until = (now - 3).min(second + PAST_STEP_S);
             let is_due = second < until;
-            let (mut activity, mut samples) = (Activity::default(), Vec::new());
+            let mut activity = Activity::default();
+            let mut samples = Vec::new();
             while second < until {
                 let known = activity.spans.len();
                 shop.run_second(second, &mut activity);

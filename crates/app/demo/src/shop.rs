@@ -178,7 +178,8 @@ impl Shop {
             *self = Self::new(self.origin);
         }
         self.moment = Moment::new(self.origin, second);
-        let (mut random, known) = (Random(second as u64), activity.spans.len());
+        let mut random = Random(second as u64);
+        let known = activity.spans.len();
         // More people shop in some minutes than in others. A triangle wave with a period of 30 minutes gives
         // each second a chance of up to 50% of one more request.
         let wave = (second.rem_euclid(1800) - 900).abs();
@@ -204,7 +205,8 @@ impl Shop {
         for (after_ms, message) in [(0, "checkpoint starting: time"), (buffers * 100 + 11, &complete)] {
             let ts_ns = self.moment.second * SECOND_NS + after_ms * MS_NS;
             let text = LineAt(ts_ns).postgres(641, "", "LOG", message);
-            let (output, moment) = (Output::File(POSTGRES_LOG), self.moment);
+            let output = Output::File(POSTGRES_LOG);
+            let moment = self.moment;
             let line = ShopLine { service: "postgresql", output, moment, ts_ns, text, metadata: Vec::new() };
             activity.lines.push(line);
         }

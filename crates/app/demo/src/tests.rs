@@ -91,7 +91,8 @@ struct World {
 
 /// The world at `start_s` after the first start of the demo.
 async fn world_at(start_s: i64) -> World {
-    let (store, pool) = (Arc::new(MemoryStore::new()), Pool::new(2).unwrap());
+    let store = Arc::new(MemoryStore::new());
+    let pool = Pool::new(2).unwrap();
     let clock = Clock::manual((ORIGIN_S + start_s) * SECOND_NS);
     let (url, bodies) = webhook().await;
     let alertmanager = AlertmanagerEnvironment {
@@ -110,7 +111,8 @@ async fn world_at(start_s: i64) -> World {
 
     let mut context = Context::with_store(store.clone(), pool.clone());
     context = context.with(|parts| parts.core.clock = clock.clone());
-    let (limits, registry) = (context.limits().clone(), context.registry().clone());
+    let limits = context.limits().clone();
+    let registry = context.registry().clone();
     let span_metrics = SpanMetrics::new(store.clone(), limits.clone(), clock.clone(), registry, None);
     let span_metrics = Arc::new(span_metrics);
     context = context.with(|parts| parts.services.span_metrics = Some(span_metrics.clone()));
@@ -152,7 +154,8 @@ fn evaluator_of(environment: Environment, rules: RuleGroup) -> (Arc<Group>, Grou
 
 impl World {
     async fn run_shop(&mut self, seconds: i64) {
-        let (start_s, mut activity) = (self.environment.clock.now_ns() / SECOND_NS, Activity::default());
+        let start_s = self.environment.clock.now_ns() / SECOND_NS;
+        let mut activity = Activity::default();
         (start_s..start_s + seconds).for_each(|second| self.shop.run_second(second, &mut activity));
         self.environment.clock.advance(seconds * SECOND_NS);
         self.sender.send(&activity, &shop_samples(&self.shop, start_s + seconds)).await;
@@ -180,7 +183,8 @@ impl World {
 
 /// The notifications about new alerts while the payments of the shop fail once.
 async fn first_messages(rules: &str) -> Vec<Value> {
-    let (mut world, mut messages) = (world_at(RUN_S.start).await, Vec::new());
+    let mut world = world_at(RUN_S.start).await;
+    let mut messages = Vec::new();
     let mut evaluator = evaluator_of(world.environment.clone(), parse_group(rules).unwrap());
     for _ in RUN_S.step_by(STEP_S as usize) {
         world.run_shop(STEP_S).await;

@@ -20,14 +20,16 @@ pub fn halves(body: &[u8]) -> Option<[Vec<u8>; 2]> {
 /// Both messages get all other fields, such as labels. Returns `None` if there are fewer than two fields to
 /// divide, or if `message` is malformed.
 fn halve(message: &[u8], numbers: &[u32]) -> Option<[Vec<u8>; 2]> {
-    let (mut reader, mut fields) = (FieldReader::new(message, "push"), Vec::new());
+    let mut reader = FieldReader::new(message, "push");
+    let mut fields = Vec::new();
     let mut rest = message;
     while let Some((number, _)) = reader.next_field().ok()? {
         fields.push((numbers.contains(&number), &rest[..rest.len() - reader.rest().len()]));
         rest = reader.rest();
     }
     let count = fields.iter().filter(|(is_shared, _)| *is_shared).count();
-    let (mut halves, mut seen) = ([Vec::new(), Vec::new()], 0);
+    let mut halves = [Vec::new(), Vec::new()];
+    let mut seen = 0;
     for (is_shared, field) in fields {
         if is_shared {
             halves[usize::from(seen >= count / 2)].extend_from_slice(field);

@@ -18,7 +18,8 @@ pub struct Location {
 
 impl Location {
     pub fn open(options: &Options) -> Result<Self> {
-        let (text, mut file) = (options.location.as_str(), Value::Null);
+        let text = options.location.as_str();
+        let mut file = Value::Null;
         let stores = if Path::new(text).is_file() {
             file = migrate::read_yaml(Path::new(text), options.expand_env)
                 .map_err(|error| Error::invalid(format!("{error:#}")))?;
@@ -62,7 +63,8 @@ pub fn open(mut store: StorageConfig, options: &Options) -> Result<ReadOnlyBucke
         let state = std::path::absolute(&options.state_directory).unwrap_or_default();
         let existing = state.ancestors().find_map(|ancestor| ancestor.canonicalize().ok());
         if existing.is_some_and(|state| state.starts_with(&path)) {
-            let (state, path) = (state.display(), path.display());
+            let state = state.display();
+            let path = path.display();
             return Err(Error::invalid(format!(
                 "the state directory {state} lies within {path}, which must not change; set --state-dir"
             )));

@@ -83,7 +83,8 @@ pub async fn plan(context: &Context, options: &LokiOptions) -> Result<(Plan, Job
     let records = inventory.sorter.finish()?;
     let planner =
         || JobPlanner::new(context, options.list_chunks, &tenants, &records, inventory.bolt_days.clone());
-    let (mut counting, mut running) = (planner()?, planner()?);
+    let mut counting = planner()?;
+    let mut running = planner()?;
     counting.problems = std::mem::take(&mut inventory.problems);
     while counting.next_job()?.is_some() {}
     let mut plan = Plan { tenants: counting.plans, problems: counting.problems, ..Plan::default() };
@@ -92,7 +93,8 @@ pub async fn plan(context: &Context, options: &LokiOptions) -> Result<(Plan, Job
     explain(&inventory, &counting.left_out, &mut plan);
     let reader = Arc::new(chunks::Reader::new(context, options.detection));
     let jobs = std::iter::from_fn(move || running.next_job().transpose()).map(move |job| {
-        let (job, reader) = (job?, reader.clone());
+        let job = job?;
+        let reader = reader.clone();
         Ok(Box::new(move |output: &mut _| reader.run(&job, output)) as Job)
     });
     Ok((plan, Box::new(jobs)))

@@ -92,7 +92,8 @@ impl Sender {
 
     /// Sends `body`, splitting it in half as long as it is too large, and adds up the responses.
     async fn send_in_parts(&self, tenant: &str, body: Bytes, rows: u64) -> Result<PushResponse> {
-        let (mut parts, mut total) = (vec![(body, rows)], PushResponse::default());
+        let mut parts = vec![(body, rows)];
+        let mut total = PushResponse::default();
         while let Some((body, rows)) = parts.pop() {
             let response = self.send_with_retries(tenant, body.clone(), rows).await?;
             if response.is_too_large
@@ -114,7 +115,8 @@ impl Sender {
     /// The statuses 400, 413 and 422 count as a rejection of all `rows`, and any other status but 200 is an
     /// error.
     async fn send_with_retries(&self, tenant: &str, body: Bytes, rows: u64) -> Result<PushResponse> {
-        let (started, mut has_warned) = (Instant::now(), false);
+        let started = Instant::now();
+        let mut has_warned = false;
         let mut backoff = Backoff::new(Duration::from_millis(100), Duration::from_secs(5));
         loop {
             let failure = match self.server.request(tenant, &self.path, Some(body.clone())).await {
@@ -124,7 +126,8 @@ impl Sender {
                     return serde_json::from_str(&text).map_err(invalid);
                 }
                 Ok((status @ (400 | 413 | 422), text)) => {
-                    let (error, is_too_large) = (Some(text), status == 413);
+                    let error = Some(text);
+                    let is_too_large = status == 413;
                     return Ok(PushResponse { rejected: rows.max(1), deleted: 0, error, is_too_large });
                 }
                 Ok((status, text)) => {
@@ -184,7 +187,9 @@ impl Output {
         let body =
             Bytes::from(body.map_err(|error| Error::bug("cannot compress a push").with_source(error))?);
         self.wait()?;
-        let (sender, target, bytes) = (self.sender.clone(), target.clone(), message.len() as u64);
+        let sender = self.sender.clone();
+        let target = target.clone();
+        let bytes = message.len() as u64;
         let _runtime = self.sender.runtime.enter();
         self.in_flight = Some(base::task::spawn_job("import_push", async move {
             sender.progress.unless_stopped(sender.send(&target.name, body, bytes, rows)).await

@@ -106,7 +106,8 @@ pub fn read_all(
     options: &ReadOptions,
     sender: &Sender<Batch>,
 ) -> ReadSummary {
-    let (mut summary, mut done_bytes) = (ReadSummary::default(), 0);
+    let mut summary = ReadSummary::default();
+    let mut done_bytes = 0;
     for (number, (source, start)) in sources.iter().zip(starts).enumerate() {
         let result = read_source(source, number, *start, done_bytes, options, sender, &mut summary);
         done_bytes += source.bytes;
@@ -115,7 +116,8 @@ pub fn read_all(
             // The import has ended.
             Err(_) if sender.is_closed() => return summary,
             Err(error) if summary.errors.len() < ERRORS_MAX => {
-                let (path, error) = (source.path.display().to_string(), error.to_string());
+                let path = source.path.display().to_string();
+                let error = error.to_string();
                 summary.errors.push(if error.contains(&path) { error } else { format!("{path}: {error}") });
             }
             Err(_) => {}

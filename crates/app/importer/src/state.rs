@@ -40,7 +40,8 @@ impl State {
     /// Loads the ids of earlier runs. With `again`, they are ignored, and `begin` empties the file.
     pub fn open(directory: &Path, name: &str, again: bool) -> Result<Self> {
         base::file::create_directory(directory).map_err(|error| failed(directory, error))?;
-        let (path, mut bytes) = (directory.join(name), Vec::new());
+        let path = directory.join(name);
+        let mut bytes = Vec::new();
         if !again && path.exists() {
             let read =
                 File::open(&path).and_then(|file| file.take(8 * IDS_MAX as u64).read_to_end(&mut bytes));

@@ -32,7 +32,8 @@ pub async fn plan(context: &Context) -> Result<(Plan, Jobs)> {
             bucket.address()
         )));
     }
-    let (mut plan, mut queue) = (Plan::default(), Vec::new());
+    let mut plan = Plan::default();
+    let mut queue = Vec::new();
     for target in context.select_tenants(tenants).await? {
         context.report_planning(&format!("reading the blocks of the tenant {:?}", target.source));
         let mut tenant = TenantPlan::new(&target);
@@ -52,7 +53,8 @@ pub async fn plan(context: &Context) -> Result<(Plan, Jobs)> {
                     plan.problems.add(format!("block {}: {error}", block.folder));
                 }
                 (Status::Pending, Ok(_)) => {
-                    let (times, size_bytes) = (&block.meta.range, block.meta.size_bytes);
+                    let times = &block.meta.range;
+                    let size_bytes = block.meta.size_bytes;
                     tenant.pending += block.amount();
                     tenant.cover(times.start.max(context.range.start), times.end.min(context.range.end) - 1);
                     plan.requests += REQUESTS_PER_BLOCK + size_bytes / crate::tempo_files::READ_BYTES;

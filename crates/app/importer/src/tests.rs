@@ -150,7 +150,8 @@ impl Setup {
             Import::plan_in(Context::new(options, location, self.server.clone(), progress.clone())?).await?;
         let plan = std::mem::take(&mut import.plan);
         import.run().await?;
-        let (lines, warnings) = (std::mem::take(&mut *self.server.lines.lock()), warnings.lock().clone());
+        let lines = std::mem::take(&mut *self.server.lines.lock());
+        let warnings = warnings.lock().clone();
         Ok(Run { plan, totals: progress.totals(), lines, warnings })
     }
 
@@ -186,7 +187,8 @@ async fn the_newest_day_comes_first_and_a_repetition_takes_only_late_chunks() {
 
 #[tokio::test]
 async fn random_replicas_give_each_line_once() {
-    let (setup, mut expected) = (Setup::new(), std::collections::BTreeSet::new());
+    let setup = Setup::new();
+    let mut expected = std::collections::BTreeSet::new();
     for seed in 0..40u8 {
         let [stream, start, length, ..] = source::work_id(&[&[seed]]).to_le_bytes().map(i64::from);
         let label = format!("s{}", stream % 3);

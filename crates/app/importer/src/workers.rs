@@ -18,7 +18,8 @@ pub async fn run(context: &Context, jobs: Jobs, count: usize) -> Result<()> {
         context.state.clone(),
     );
     let start = |_| {
-        let (jobs, output) = (jobs.clone(), Output::new(sender.clone()));
+        let jobs = jobs.clone();
+        let output = Output::new(sender.clone());
         base::task::spawn_blocking_job("import_worker", move || work(&jobs, output))
     };
     let mut workers: FuturesUnordered<_> = (0..count).map(start).collect();

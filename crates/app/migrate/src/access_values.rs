@@ -14,7 +14,8 @@ const USERS: &str = "trefoil.sign_in.users";
 pub fn check(file: &Value) -> Result<()> {
     for (at, binding) in tree::at(file, BINDINGS).and_then(Value::as_array).into_iter().flatten().enumerate()
     {
-        let (path, selectors) = (format!("{BINDINGS}[{at}]"), &binding["selectors"]);
+        let path = format!("{BINDINGS}[{at}]");
+        let selectors = &binding["selectors"];
         if selectors.is_object()
             || selectors.as_array().is_some_and(|items| items.iter().any(Value::is_object))
         {

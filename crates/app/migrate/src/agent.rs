@@ -435,7 +435,8 @@ pub fn parse(file: &Value) -> Result<AgentFile> {
     let Translation { file, effects } = translate_keys(file);
     refuse_all(&effects)?;
     let config = read_config(file)?;
-    let (unset, differences) = (BTreeSet::new(), Vec::new());
+    let unset = BTreeSet::new();
+    let differences = Vec::new();
     Ok(AgentFile { config, effects, unset, has_remote_parts: false, is_translated: false, differences })
 }
 

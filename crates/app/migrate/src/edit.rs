@@ -62,7 +62,8 @@ fn apply(keys: &mut Value, (path, value): &KeyChange) {
 
 /// The lines of the top-level section `name`, without the comments and empty lines that follow it.
 fn section_range(text: &str, name: &str) -> Option<Range<usize>> {
-    let (mut range, mut end) = (None::<Range<usize>>, 0);
+    let mut range = None::<Range<usize>>;
+    let mut end = 0;
     for line in text.split_inclusive('\n') {
         let start = end;
         end += line.len();

@@ -114,7 +114,8 @@ pub fn translate(args: Vec<String>) -> Vec<String> {
 
 /// Translates the flags of a server.
 pub(crate) fn server_arguments(args: Vec<String>) -> Vec<String> {
-    let (mut translated, mut settings) = (Vec::with_capacity(args.len()), Vec::new());
+    let mut translated = Vec::with_capacity(args.len());
+    let mut settings = Vec::new();
     let mut remaining = args.into_iter().peekable();
     while let Some(arg) = remaining.next() {
         let Some(flag) = foreign_flag(&arg) else {

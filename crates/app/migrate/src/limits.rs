@@ -90,8 +90,9 @@ pub fn parse_maps(flags: &mut Value) -> Result<()> {
 }
 
 fn check_pins(limits: &Limits) -> Result<()> {
-    let (is_on, lookback, age) =
-        (limits.max_pinned_size_bytes.0 > 0, limits.max_query_lookback, limits.max_pin_age);
+    let is_on = limits.max_pinned_size_bytes.0 > 0;
+    let lookback = limits.max_query_lookback;
+    let age = limits.max_pin_age;
     if is_on && age.is_zero() {
         return Err(RefusedKey::error(
             "limits_config.max_pin_age",

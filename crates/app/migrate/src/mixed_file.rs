@@ -61,7 +61,8 @@ impl MixedFile {
         let advice = "Add -config.from=trefoil to confirm Trefoil's defaults, or -config.from=prometheus for Prometheus' defaults, \
                       which delete metrics older than 15 days unless you set --storage.tsdb.retention.time";
         if has_store(&earlier) {
-            let (earlier, current) = (earlier.display(), directory.display());
+            let earlier = earlier.display();
+            let current = directory.display();
             let text = format!(
                 "{cause}. So the server uses {current} and does not read its earlier data in {earlier}. {advice}"
             );

@@ -75,8 +75,8 @@ mod tests {
     use config::Config;
 
     fn load(product: Product, text: &str, set: &[&str]) -> anyhow::Result<Config> {
-        let (file, set) =
-            (tempfile::NamedTempFile::new()?, Vec::from_iter(set.iter().map(|it| it.to_string())));
+        let file = tempfile::NamedTempFile::new()?;
+        let set = Vec::from_iter(set.iter().map(|it| it.to_string()));
         std::fs::write(&file, text)?;
         let loaded = crate::load(Sources {
             file: Some(file.path()),

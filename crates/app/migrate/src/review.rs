@@ -181,7 +181,8 @@ impl Review {
                 .iter()
                 .find_map(|(key, value)| self.find_keeping(&tree::joined(path, key), value, false));
         }
-        let (written, misplaced) = (Spelling::of(path), is_unknown.then(|| self.nearest(path)).flatten());
+        let written = Spelling::of(path);
+        let misplaced = is_unknown.then(|| self.nearest(path)).flatten();
         let near = self
             .keeping
             .iter()
@@ -214,7 +215,8 @@ impl Review {
         if tree::is_empty(value) || path.starts_with("--web.enable-") {
             return None;
         }
-        let (written, is_off) = (Spelling::of(path), is_unset(value));
+        let written = Spelling::of(path);
+        let is_off = is_unset(value);
         let is_flag = tree::at(place.flags, path).is_some();
         if is_flag
             && !is_off

@@ -27,7 +27,8 @@ const TEMPO_WILDCARD: &str = "*";
 /// Text that is not YAML, an unknown key, a value of the wrong type.
 pub fn parse_overrides(text: &str, defaults: &Limits) -> Result<(TenantOverrides, Vec<String>)> {
     let file = config::yaml::parse(text).map_err(|error| anyhow::anyhow!(public::syntax_error(&error)))?;
-    let (mut overrides, mut warnings) = (TenantOverrides::new(), Vec::new());
+    let mut overrides = TenantOverrides::new();
+    let mut warnings = Vec::new();
     for (section, tenants) in keys("the runtime file", &file)?.into_iter().flatten() {
         if OTHER_KEYS.contains(&section.as_str()) {
             let misplaced = product::LIMITS_REVIEW.key(section, tenants, &not_needed(""), &Value::Null);
@@ -94,7 +95,8 @@ fn tenant_limits(tenant: &str, limits: &Value, defaults: &Limits) -> Result<(Lim
         })
         .with_context(invalid)?;
     limits::check(&mut limits).with_context(invalid)?;
-    let (mut warnings, inherited) = (effect::warnings(&translation.effects), policies::warnings(defaults));
+    let mut warnings = effect::warnings(&translation.effects);
+    let inherited = policies::warnings(defaults);
     let unmapped = policies::warnings(&limits).into_iter().filter(|warning| !inherited.contains(warning));
     warnings.extend(unmapped.map(|warning| format!("overrides.{tenant}.{warning}")));
     Ok((limits, warnings))

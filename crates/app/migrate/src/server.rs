@@ -197,7 +197,8 @@ fn check_users(file: &Value) -> Result<()> {
 
 /// Closes the default OTLP ports if `file` gives their receivers other addresses. An explicitly configured port stays open.
 fn close_replaced_ports(config: &mut Config, file: &Value) {
-    let (receivers, server) = (&config.distributor.receivers.otlp.protocols, &mut config.server);
+    let receivers = &config.distributor.receivers.otlp.protocols;
+    let server = &mut config.server;
     for (key, port, receiver) in [
         ("server.otlp_grpc_port", &mut server.otlp_grpc_port, &receivers.grpc),
         ("server.otlp_http_port", &mut server.otlp_http_port, &receivers.http),

@@ -179,7 +179,8 @@ fn values_that_select_data_or_hide_in_a_text_are_refused() {
 #[test]
 fn a_server_names_the_deletions_of_its_product_that_it_leaves_out() {
     let directory = tempfile::tempdir().unwrap();
-    let (path, runtime) = (directory.path().join("a.yaml"), directory.path().join("runtime.yaml"));
+    let path = directory.path().join("a.yaml");
+    let runtime = directory.path().join("runtime.yaml");
     std::fs::write(&runtime, "overrides: {shop: {compactor_blocks_retention_period: 9d}}").unwrap();
     for (file, note) in [
         (json!({"storage": {"trace": {"backend": "local"}}}), "Tempo's default of 14 days"),

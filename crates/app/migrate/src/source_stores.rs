@@ -99,7 +99,8 @@ pub fn of_loki_rules(file: &Value) -> Result<Option<StorageConfig>> {
 /// # Errors
 /// A store is not supported, or there is none.
 pub fn of_mimir_objects(file: &Value) -> Result<Vec<StorageConfig>> {
-    let (mut stores, mut absent) = (Vec::new(), Vec::new());
+    let mut stores = Vec::new();
+    let mut absent = Vec::new();
     for (section, directory) in [("ruler_storage", "ruler"), ("alertmanager_storage", "alertmanager")] {
         let mut keys = json!({"backend": "filesystem", "filesystem": {"dir": directory}});
         for part in ["common.storage", section].into_iter().filter_map(|path| tree::at(file, path)) {

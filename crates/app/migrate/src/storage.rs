@@ -61,7 +61,8 @@ pub fn apply(config: &mut Config, file: &Value) -> Result<()> {
 /// # Errors
 /// A [`RefusedKey`] if only the overridden section asks for an encryption.
 pub fn overridden_stores(config: &Config) -> Result<Vec<String>> {
-    let (used, legacy) = (&config.common.storage, &config.storage_config);
+    let used = &config.common.storage;
+    let legacy = &config.storage_config;
     if !used.s3.bucketnames.is_empty()
         && legacy.aws.encryption()?.is_some()
         && used.s3.encryption()?.is_none()
@@ -141,7 +142,8 @@ fn check_encryption(path: &str, s3: &S3Config) -> Result<()> {
 /// Fills in the local directory and the object prefix of `common.storage` from the other storage sections,
 /// unless they are already set.
 fn copy_settings_for_all_stores(config: &mut Config, file: &Value) {
-    let (storage, legacy) = (&mut config.common.storage, &config.storage_config);
+    let storage = &mut config.common.storage;
+    let legacy = &config.storage_config;
     let directory = &mut storage.filesystem.chunks_directory;
     if directory.is_empty() {
         directory.clone_from(&legacy.filesystem.directory);

@@ -96,7 +96,8 @@ fn mark_idle<T: PartialEq>(file: &Value, effects: &mut Effects, settings: &dyn F
         if path == "trefoil.require_token" && !is_off {
             continue;
         }
-        let (mut changed, mut removed) = (file.clone(), file.clone());
+        let mut changed = file.clone();
+        let mut removed = file.clone();
         for pointer in &pointers {
             if let Some(value) = changed.pointer_mut(pointer)
                 && let Some(other) = another(value)
@@ -137,8 +138,8 @@ fn collect_places(value: &Value, path: &str, pointer: &str, places: &mut BTreeMa
     for (key, below) in
         value.as_object().into_iter().flatten().filter(|(key, _)| !key.is_empty() && !key.contains('.'))
     {
-        let (path, pointer) =
-            (tree::joined(path, key), format!("{pointer}/{}", key.replace('~', "~0").replace('/', "~1")));
+        let path = tree::joined(path, key);
+        let pointer = format!("{pointer}/{}", key.replace('~', "~0").replace('/', "~1"));
         collect_places(below, &path, &pointer, places);
         places.entry(path).or_default().push(pointer);
     }
@@ -180,7 +181,8 @@ fn with_other_values(value: &Value) -> Value {
 fn read_settings(mut config: Config) -> Config {
     config.storage_config = LegacyStorageConfig::default();
     let storage = &mut config.common.storage;
-    let (has_s3, has_azure) = (!storage.s3.bucketnames.is_empty(), !storage.azure.container_name.is_empty());
+    let has_s3 = !storage.s3.bucketnames.is_empty();
+    let has_azure = !storage.azure.container_name.is_empty();
     if !has_s3 {
         storage.s3 = S3Config::default();
     }

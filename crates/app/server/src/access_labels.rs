@@ -45,9 +45,13 @@ pub fn protect(
     metrics: &store::Store,
 ) {
     // Weak references avoid a cycle, because the ruler holds the stores.
-    let (ruler, store) = (Arc::downgrade(&rules.ruler), rules.store.as_ref().map(Arc::downgrade));
+    let ruler = Arc::downgrade(&rules.ruler);
+    let store = rules.store.as_ref().map(Arc::downgrade);
     metrics.set_policy_labels(Arc::new(move |tenant, mut labels| {
-        let (config, access, ruler, store) = (config.clone(), access.clone(), ruler.clone(), store.clone());
+        let config = config.clone();
+        let access = access.clone();
+        let ruler = ruler.clone();
+        let store = store.clone();
         Box::pin(async move {
             if requires_token(&config) {
                 access.tokens.refresh().await?;
@@ -101,7 +105,8 @@ fn by_tenant(
     access: &Access,
     of_rules: &BTreeSet<(Tenant, String)>,
 ) -> BTreeMap<Option<Tenant>, AccessLabels> {
-    let (config, mut all) = (config.borrow().clone(), BTreeMap::<_, AccessLabels>::new());
+    let config = config.borrow().clone();
+    let mut all = BTreeMap::<_, AccessLabels>::new();
     let mut add = |tenant: Option<Tenant>, name: &str| {
         all.entry(tenant)
             .or_default()

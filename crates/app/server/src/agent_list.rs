@@ -43,7 +43,8 @@ async fn save_changes(path: PathBuf, agents: Arc<AgentRegistry>, clock: Clock) {
     agents.membership_changed().await;
     let mut written = None;
     loop {
-        let (all, path) = (agents.saved(clock.now_ns() / MS_NS), path.clone());
+        let all = agents.saved(clock.now_ns() / MS_NS);
+        let path = path.clone();
         if written.as_ref() != Some(&all) {
             let write = move || base::replace_file(&path, &checked_json::encode(MAGIC, &all)?).map(|()| all);
             let failed = |error: &Error| tracing::warn!(%error, "cannot save the list of agents");

@@ -124,7 +124,8 @@ impl AlertDistributor {
         if self.has_warned.load(Ordering::Relaxed) || self.rulers.turn(tenant).is_none() {
             return;
         }
-        let (alertmanager, has_warned) = (self.service.for_tenant(tenant), self.has_warned.clone());
+        let alertmanager = self.service.for_tenant(tenant);
+        let has_warned = self.has_warned.clone();
         if alertmanager.setup().has_integrations() {
             return;
         }
@@ -218,7 +219,8 @@ fn report_in_parts(mut state: GroupState) -> impl Iterator<Item = Request> {
 }
 
 async fn deliver(rulers: Arc<Rulers>, holder: Arc<str>, tenant: Tenant, deliveries: Arc<[Delivery]>) {
-    let (mut rest, mut failures) = (&deliveries[..], 0);
+    let mut rest = &deliveries[..];
+    let mut failures = 0;
     while let [delivery, later @ ..] = rest {
         let result = match delivery {
             Delivery::State(request) => rulers.ask(&holder, &tenant, request).await.map(drop),

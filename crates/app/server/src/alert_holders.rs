@@ -13,7 +13,8 @@ use tenant_state::{Erasure, Holder, Holders, StateKind};
 pub fn add(holders: &mut Holders, context: &Context) {
     let services = context.services();
     if let Some(rules) = services.rules.clone() {
-        let (alertmanager, clock) = (services.alertmanager.clone(), context.clock().clone());
+        let alertmanager = services.alertmanager.clone();
+        let clock = context.clock().clone();
         holders.add(StateKind::RuleAlerts, Arc::new(RuleAlerts { rules, alertmanager, clock }));
     }
     if let Some(service) = services.alertmanager.clone() {

@@ -142,8 +142,8 @@ impl AlertingSwitch {
     /// # Errors
     /// The mark in the data directory cannot be changed.
     pub async fn open(config: &Config, bucket: &Bucket, disk: Arc<NotedDisk>) -> Result<Self> {
-        let (setting, disk_mark) =
-            (config.trefoil.alerting_enabled, Path::new(&config.common.path_prefix).join(DISK_MARK));
+        let setting = config.trefoil.alerting_enabled;
+        let disk_mark = Path::new(&config.common.path_prefix).join(DISK_MARK);
         if setting == Some(true) && disk_mark.exists() {
             std::fs::remove_file(&disk_mark).with_context(|| cannot_change(&disk_mark))?;
         }

@@ -76,7 +76,8 @@ pub fn start(
         // receivers may have been notified of alerts that no rule reports any more.
         service.for_tenant(&Tenant::single());
     }
-    let (followed, swept) = (service.clone(), service.clone());
+    let followed = service.clone();
+    let swept = service.clone();
     base::task::spawn_restarting("alertmanager_refresh", move || followed.clone().follow());
     base::task::spawn_restarting("alertmanager_idle", move || stop_idle(swept.clone()));
     let file = Arc::new(FallbackFile {
@@ -93,7 +94,8 @@ pub fn start(
 /// Starts the Alertmanager of each tenant that has logs or rules, once this node becomes a holder of that
 /// tenant's alerts.
 pub fn follow_tenants(config: &Config, rulers: Arc<Rulers>, stores: &Stores, ruler: Arc<Ruler>) {
-    let (default, logs) = (config.has_default_tenant().then(Tenant::single), stores.shared().logs);
+    let default = config.has_default_tenant().then(Tenant::single);
+    let logs = stores.shared().logs;
     let known = Arc::new(move || {
         logs.tenants_with_blocks().into_iter().chain(ruler.tenants()).chain(default.clone()).collect()
     });

@@ -58,9 +58,11 @@ pub fn start(
     cluster_node: &ClusterNode,
     installation: Installation,
 ) -> Result<()> {
-    let (config, bucket) = (current.borrow().clone(), bucket.clone());
+    let config = current.borrow().clone();
+    let bucket = bucket.clone();
     Schedule::with_destination(&config, &bucket)?;
-    let (division, owner) = (cluster_node.division(), cluster_node.disk_id());
+    let division = cluster_node.division();
+    let owner = cluster_node.disk_id();
     let node = Arc::new(BackupNode { context: context.clone(), config, division, installation });
     base::task::spawn_restarting("backups", move || {
         follow(node.clone(), current.clone(), bucket.clone(), owner.clone())

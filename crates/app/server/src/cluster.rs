@@ -162,7 +162,8 @@ impl ClusterNode {
         let mut node = Self::find_members(config, bucket, registry, record).await?;
         let data = Path::new(&config.common.path_prefix);
         let disk = NotedDisk::open(config);
-        let (record, id) = (node.record.clone(), node.id_source());
+        let record = node.record.clone();
+        let id = node.id_source();
         RecordUpkeep { bucket: bucket.clone(), record, disk: disk.clone(), id }.start().await;
         node.alerting = AlertingSwitch::open(config, bucket, disk).await?;
         let format = FormatVersion::open(bucket, &node.members, data, registry).await?;
@@ -172,8 +173,8 @@ impl ClusterNode {
     }
 
     fn id_source(&self) -> IdSource {
-        let (gossip, claim) =
-            (self.network.as_ref().map(|network| network.gossip.clone()), self.claim.clone());
+        let gossip = self.network.as_ref().map(|network| network.gossip.clone());
+        let claim = self.claim.clone();
         Arc::new(move || match &gossip {
             Some(gossip) => gossip.installation_id(),
             None => claim.as_ref()?.installation_id(),
@@ -250,8 +251,10 @@ impl ClusterNode {
         roles: Vec<Role>,
         format: FormatRecord,
     ) -> Result<Self> {
-        let (name, copies): (Arc<str>, _) = (own_name(config).into(), config.common.replication_factor);
-        let (kvstore, clock) = (&config.common.ring.kvstore, bucket.clock());
+        let name: Arc<str> = own_name(config).into();
+        let copies = config.common.replication_factor;
+        let kvstore = &config.common.ring.kvstore;
+        let clock = bucket.clock();
         check_name(&name)?;
         if copies == 0 {
             bail!(
@@ -418,7 +421,8 @@ impl ClusterNode {
     pub fn division(&self) -> Division {
         let members = self.members.clone();
         let rank_for = move |work: &str| {
-            let (ranked, view) = (members.ranked(Role::Compactor, work), members.view());
+            let ranked = members.ranked(Role::Compactor, work);
+            let view = members.view();
             Some(Rank {
                 index: ranked.iter().position(|member| view.is_own(&member.name))?,
                 count: ranked.len(),
@@ -434,7 +438,8 @@ impl ClusterNode {
     /// Returns `None` without a cluster.
     pub fn other_rulers(&self, ruler: &Arc<Ruler>) -> Option<Arc<dyn OtherRulers>> {
         let network = self.network.as_ref()?;
-        let (members, client) = (self.members.clone(), network.client.clone());
+        let members = self.members.clone();
+        let client = network.client.clone();
         Some(Arc::new(rules::RulerPeers::new(members, client, &network.services, ruler.clone())))
     }
 
@@ -578,7 +583,8 @@ impl ClusterNode {
     /// Warns once if there are fewer ingesters than the replication factor.
     async fn warn_of_missing_copies(&self) {
         tokio::time::sleep(COPIES_WARNING).await;
-        let (view, copies) = (self.members.view(), self.copies);
+        let view = self.members.view();
+        let copies = self.copies;
         let ingesters = view.ingesters().count();
         if !view.is_alone() && ingesters < copies {
             tracing::warn!(

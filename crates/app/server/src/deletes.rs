@@ -49,8 +49,8 @@ pub fn start(
     let SignalStore { append, select, .. } = &mut stores.metrics;
     *append = Arc::new(StaleMarkerFilter::new(append.clone(), select.clone(), requests.clone()));
     for signal in Signal::ALL {
-        let (requests, worker) =
-            (Arc::downgrade(&requests), worker_config(config, quotas.clone(), division.clone()));
+        let requests = Arc::downgrade(&requests);
+        let worker = worker_config(config, quotas.clone(), division.clone());
         let count = move || requests.upgrade().map_or(0, |requests| worker.backlog(&requests, signal));
         local_stores.shared()[signal].set_due_deletions(Box::new(count));
     }

@@ -56,7 +56,8 @@ impl<S: AlertSink> AlertSink for DetailOfAlerts<S> {
         self.next.send(tenant, messages, state);
         let permit = self.waiting.clone().try_acquire_owned();
         let Some(permit) = permit.ok().filter(|_| !wanted.is_empty()) else { return };
-        let (requests, tenant) = (self.requests.clone(), tenant.clone());
+        let requests = self.requests.clone();
+        let tenant = tenant.clone();
         base::task::spawn_job("detail_of_alerts", async move {
             let _permit = permit;
             for (selector, range) in wanted {

@@ -98,7 +98,8 @@ impl DiskWarnings {
     }
 
     fn fire(&self, disk: DiskKind, severity: Severity, warning: &DiskWarning, is_logged: bool) {
-        let (now_ns, monotonic_ns) = (self.clock.now_ns(), self.clock.monotonic_ns());
+        let now_ns = self.clock.now_ns();
+        let monotonic_ns = self.clock.monotonic_ns();
         let mut firing = self.firing.lock();
         let alert = firing.entry((disk, severity)).or_insert_with(|| FiringAlert {
             starts_ns: now_ns,

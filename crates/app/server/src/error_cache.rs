@@ -37,7 +37,8 @@ struct StoredRows {
 impl ListDependencies for StoredRows {
     fn list(&self, query: StreamQuery) -> BoxFuture<'_, Result<Vec<Dependency>>> {
         Box::pin(async move {
-            let (tenant, signal) = (query.tenant.clone(), query.signal);
+            let tenant = query.tenant.clone();
+            let signal = query.signal;
             let sources = self.stores[signal].row_sources(query).await?;
             let of_source = |RowSource { block, min_ns, max_ns, bytes }| Dependency {
                 id: block.map(|name| fingerprint(name.as_bytes())),

@@ -37,7 +37,8 @@ pub async fn start(config: &Config, bucket: &Bucket, node: &ClusterNode) -> Resu
             Err(_) => tracing::warn!("reading the elected HA replicas from the bucket timed out"),
         }
         node.share_ha_elections(&admission);
-        let (shared, clock) = (admission.clone(), bucket.clock().clone());
+        let shared = admission.clone();
+        let clock = bucket.clock().clone();
         let silence = config.ha_tracker_failover_timeout.duration() + 2 * interval;
         base::task::spawn_restarting("ha_tracker", move || {
             synchronize(shared.clone(), documents.clone(), clock.clone(), interval, silence)

@@ -143,7 +143,8 @@ impl HealthAlerts {
     async fn run(self: Arc<Self>) {
         // `shown` holds the gauge values of the previous check. `logged` holds the problems that have already
         // been logged, so that each is logged once while it lasts.
-        let (mut sightings, mut shown) = (Sightings::default(), BTreeMap::new());
+        let mut sightings = Sightings::default();
+        let mut shown = BTreeMap::new();
         let mut logged = BTreeSet::<Key>::new();
         loop {
             tokio::time::sleep(INTERVAL).await;
@@ -240,8 +241,8 @@ mod tests {
 
     /// Whether a problem has lasted after `looks`, in which `x` finds it.
     fn has_lasted(looks: &str) -> bool {
-        let (key, mut sightings) =
-            ((ProblemKind::Unhealthy, String::new(), String::new()), Sightings::default());
+        let key = (ProblemKind::Unhealthy, String::new(), String::new());
+        let mut sightings = Sightings::default();
         for look in looks.chars() {
             sightings.add_look(&(look == 'x').then(|| (key.clone(), Vec::new())).into_iter().collect());
         }

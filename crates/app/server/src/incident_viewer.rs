@@ -77,7 +77,8 @@ async fn open(file: &Path, port: Option<u16>, build: Build) -> Result<IncidentVi
     let manifest = Arc::new(manifest.with_context(|| format!("cannot open {}", file.display()))?);
     let data = tempfile::Builder::new().prefix("trefoil-open-").tempdir()?;
     let config = Arc::new(config(data.path(), port));
-    let (pool, registry) = (Pool::new(config.trefoil.threads)?, Registry::default());
+    let pool = Pool::new(config.trefoil.threads)?;
+    let registry = Registry::default();
     let limits = config.limits_config.clone().fixed();
     let shared = SharedResources::new(
         config.clone(),

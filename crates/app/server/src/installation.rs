@@ -82,7 +82,8 @@ impl Installation {
         source.config_file = source.config_file.or_else(default_file);
         setup_link::follow(&mut source, default_file().as_deref())?;
         let is_default_file = source.config_file.is_some() && source.config_file == default_file();
-        let (file_at_start, keys) = (files::of_main_file(&source), source.read_file()?);
+        let file_at_start = files::of_main_file(&source);
+        let keys = source.read_file()?;
         let suggested = match (&source.config_file, source.product) {
             (None, _) => Product::Trefoil,
             (Some(_), Some(named)) => named,
@@ -191,7 +192,8 @@ impl Installation {
     /// Checks that no setting is lost when the file is read as this product's configuration. Returns a
     /// warning if there is doubt.
     fn check_keys(&self) -> Result<Option<String>> {
-        let (keys, product) = (self.source.read_file()?, self.product);
+        let keys = self.source.read_file()?;
+        let product = self.product;
         let reason = match self.basis {
             Basis::CommandLine => return Ok(None),
             Basis::LastRun => format!("the server in {} has run in that way", self.directory.path.display()),

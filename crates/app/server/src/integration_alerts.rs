@@ -26,7 +26,8 @@ const FIRST_DELAY: Duration = Duration::from_secs(5);
 pub fn open_catalog(config: &Config) -> Result<Catalog> {
     let catalog = Catalog::open(&config.integrations).context("cannot load the integrations")?;
     for integration in catalog.of_operator() {
-        let (directory, name) = (&config.integrations.directory, &integration.name);
+        let directory = &config.integrations.directory;
+        let name = &integration.name;
         default_group(integration).with_context(|| format!("invalid alerts in {directory}/{name}.yaml"))?;
     }
     Ok(catalog)

@@ -27,18 +27,20 @@ impl Consumers {
     /// # Errors
     /// Settings that cannot be used.
     pub fn start(context: &Context, stores: &Stores, sources: &Sources) -> Result<Self> {
-        let (config, stop) = (context.config(), watch::Sender::new(false));
+        let config = context.config();
+        let stop = watch::Sender::new(false);
         let is_distributor = Role::of_target(&config.target)?.contains(&Role::Distributor);
         for settings in config.kafka_consumers.iter().filter(|_| is_distributor) {
             let consumer =
                 Consumer::new(settings, config.common.path_prefix.clone().into(), context.registry())?;
-            let (source, consumer) =
-                (source(&consumer, settings, !config.has_default_tenant()), Arc::new(consumer));
+            let source = source(&consumer, settings, !config.has_default_tenant());
+            let consumer = Arc::new(consumer);
             let reporting = consumer.clone();
             sources.add(move || vec![Report { source: source.clone(), failure: reporting.stall() }]);
             let receiver =
                 KafkaReceiver { context: context.pushes().clone(), labels: settings.labels.clone() };
-            let (mut progress, mut stop) = (stores.startup_progress(), stop.subscribe());
+            let mut progress = stores.startup_progress();
+            let mut stop = stop.subscribe();
             base::task::spawn("kafka_consumer", async move {
                 while progress.phase() != Phase::Ready {
                     tokio::select! {

@@ -96,8 +96,8 @@ impl ClusterObjects {
             return;
         }
         ruler.set_loaded(GroupSource::Objects, false);
-        let (kind, selection) =
-            (("monitoring.coreos.com/v1", "prometheusrules"), self.config.rules.selection());
+        let kind = ("monitoring.coreos.com/v1", "prometheusrules");
+        let selection = self.config.rules.selection();
         let mut objects = SelectedObjects::start(&self.api, kind, selection, |object| {
             check_fields("PrometheusRule", &object["spec"])
                 .and_then(|()| rules::operator::parse(&object["spec"]))
@@ -105,7 +105,8 @@ impl ClusterObjects {
                 .map_err(|error| InvalidContent(error.to_string()))
         });
         let mut saved = SavedObjects::open(self.data_directory.join(RULES_FILE)).await;
-        let (mut running, mut known) = (ObjectRules::default(), BTreeMap::new());
+        let mut running = ObjectRules::default();
+        let mut known = BTreeMap::new();
         saved.wait_for_lists(&mut objects).await;
         loop {
             // The keys are `namespace/name`. `None` keeps the saved version of an object that is invalid or
@@ -136,7 +137,8 @@ impl ClusterObjects {
         let objects =
             SelectedObjects::start(&self.api, ("v1", "configmaps"), selection, |object| dashboards(&object));
         self.follow("ConfigMap", objects, |objects, errors| {
-            let (mut found, mut bytes) = (BTreeMap::new(), 0);
+            let mut found = BTreeMap::new();
+            let mut bytes = 0;
             for object in objects.all() {
                 for (stem, content) in &object.content {
                     let name = format!("k8s_{}_{}_{stem}", object.namespace, object.name);
@@ -216,7 +218,8 @@ impl ClusterObjects {
         if settings.enabled {
             let strategy = MatcherStrategy::parse(&settings.matcher_strategy)
                 .context("trefoil.kubernetes.alertmanager_configs.matcher_strategy")?;
-            let (objects, alertmanager) = (self.clone(), service.start_with_fragments(&self.tenant));
+            let objects = self.clone();
+            let alertmanager = service.start_with_fragments(&self.tenant);
             base::task::spawn_restarting("kubernetes_routes", move || {
                 objects.clone().follow_routes(alertmanager.clone(), strategy.clone())
             });
@@ -227,12 +230,13 @@ impl ClusterObjects {
     /// Applies the AlertmanagerConfig objects after each change, and also periodically, to pick up changes to
     /// the Secrets that they refer to. Never returns.
     async fn follow_routes(self, alertmanager: Arc<Alertmanager>, strategy: MatcherStrategy) {
-        let (settings, kind) =
-            (&self.config.alertmanager_configs, ("monitoring.coreos.com/v1alpha1", "alertmanagerconfigs"));
+        let settings = &self.config.alertmanager_configs;
+        let kind = ("monitoring.coreos.com/v1alpha1", "alertmanagerconfigs");
         let mut objects =
             SelectedObjects::start(&self.api, kind, settings.selection(), |object| object["spec"].clone());
         let refresh = settings.secret_refresh_interval.duration().max(CHANGE_PAUSE);
-        let (mut references, mut known) = (References::new(refresh), BTreeMap::new());
+        let mut references = References::new(refresh);
+        let mut known = BTreeMap::new();
         let mut saved = SavedObjects::open(self.data_directory.join(ROUTES_FILE)).await;
         saved.wait_for_lists(&mut objects).await;
         // A failed listing does not mean that there are no objects, so notifications keep waiting for them.
@@ -254,7 +258,8 @@ impl ClusterObjects {
             }
             let mut valid: BTreeMap<String, Option<String>> =
                 texts.iter().map(|(name, text)| (name.clone(), text.as_ref().ok().cloned())).collect();
-            let (alertmanager, restored) = (alertmanager.clone(), std::mem::take(&mut earlier));
+            let alertmanager = alertmanager.clone();
+            let restored = std::mem::take(&mut earlier);
             let errors = base::task::run_blocking(move || set_routes(&alertmanager, texts, restored)).await;
             // An object that the Alertmanager rejected must not replace its saved version.
             valid.extend(errors.keys().map(|name| (name.clone(), None)));
@@ -306,7 +311,8 @@ fn set_routes(
 fn dashboards(object: &Value) -> Vec<(String, Result<Bytes, InvalidContent>)> {
     let folder = dashboard_folder(&object["metadata"]["annotations"]);
     let dashboard = |(key, text): (&String, &Value)| {
-        let (stem, text) = (key.strip_suffix(".json")?, text.as_str()?);
+        let stem = key.strip_suffix(".json")?;
+        let text = text.as_str()?;
         let content = serde_json::from_str::<serde_json::Map<String, Value>>(text)
             .map_err(|error| InvalidContent(error.to_string()));
         let content = content.map(|content| Value::Object(content).to_string().into_bytes());

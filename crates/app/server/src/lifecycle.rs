@@ -119,8 +119,8 @@ impl Reloader {
         access: &Access,
     ) -> Arc<Self> {
         let Core { config, registry, clock, .. } = core;
-        let (files, restart) =
-            (installation.fingerprint_at_start(config), RestartNotice::new(registry.warnings().clone()));
+        let files = installation.fingerprint_at_start(config);
+        let restart = RestartNotice::new(registry.warnings().clone());
         let reloader = Arc::new(Self {
             started: config.clone(),
             parts,
@@ -132,7 +132,8 @@ impl Reloader {
             success_time: registry.gauge(&SUCCESS_TIME, &[]),
         });
         reloader.report(&mut reloader.state.lock(), None);
-        let (signalled, following) = (reloader.clone(), reloader.clone());
+        let signalled = reloader.clone();
+        let following = reloader.clone();
         base::task::spawn_restarting("reload", move || signalled.clone().reload_on_signal());
         base::task::spawn_restarting("config_file", move || following.clone().follow_files());
         reloader
@@ -151,7 +152,8 @@ impl Reloader {
 
     /// Reloads after every change of the files. Never returns.
     async fn follow_files(self: Arc<Self>) {
-        let (mut seen, mut failed_looks) = (None, 0);
+        let mut seen = None;
+        let mut failed_looks = 0;
         loop {
             tokio::time::sleep(LOOK_INTERVAL).await;
             let is_due = {
@@ -219,7 +221,8 @@ impl Reloader {
             "the configuration file is empty; write {{}} into it if all settings are to have their defaults"
         );
         let LoadedConfig { config: loaded, shared_limits, warnings, notes, .. } = installation.load()?;
-        let (parts, running) = (&self.parts, self.in_force());
+        let parts = &self.parts;
+        let running = self.in_force();
         let config = Arc::new(keys::after_reload(&running, &loaded));
         let pending = keys::pending_keys(&self.started, &config, &loaded);
         let mut check_pending = |changes_retention| {
@@ -275,7 +278,8 @@ pub fn rule_files(config: &Config) -> RuleFiles {
 impl Lifecycle for Reloader {
     fn reload(&self) -> BoxFuture<'_, Result<()>> {
         Box::pin(async {
-            let (files, routes) = (self.load(Trigger::Operator)?, self.parts.routes.clone());
+            let files = self.load(Trigger::Operator)?;
+            let routes = self.parts.routes.clone();
             // These files have their own watchers, which report an error until it is fixed. No further reload
             // is needed then.
             base::task::run_blocking(move || {

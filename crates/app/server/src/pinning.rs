@@ -26,7 +26,8 @@ pub fn start(core: &Core, store: Arc<PinStore>, division: Division) -> Arc<PinSe
     let interval = if interval.is_zero() { INTERVAL_MAX } else { interval.min(INTERVAL_MAX) };
     let maintained = service.clone();
     base::task::spawn_restarting("pins", move || {
-        let (service, division) = (maintained.clone(), division.clone());
+        let service = maintained.clone();
+        let division = division.clone();
         async move {
             let mut reported = Vec::new();
             loop {

@@ -68,7 +68,8 @@ async fn start_all(options: ServerOptions) -> Result<RunningServer> {
     installation.claim_new_directory(&config);
     let tenancy = Tenancy::open(&config);
     tenancy.check_settings(&config)?;
-    let (registry, pool) = (Registry::default(), Pool::new(config.trefoil.threads)?);
+    let registry = Registry::default();
+    let pool = Pool::new(config.trefoil.threads)?;
     base::task::count_panics_in(&registry);
     let timekeeper = Timekeeper::open(&data, &clock, &registry);
     let (bucket, bucket_move) = open_bucket(&config, &registry, &clock).await?;
@@ -147,7 +148,8 @@ async fn bind(foundation: &Foundation, context: Context, installation: Installat
 
 /// Starts the tasks that free space in the caches and on the disk.
 fn start_cleanup(config: &Config, stores: &Stores) {
-    let (cleaned, interval) = (stores.clone(), config.compactor.compaction_interval.duration());
+    let cleaned = stores.clone();
+    let interval = config.compactor.compaction_interval.duration();
     base::task::spawn_restarting("cache_cleanup", move || cleaned.clone().clean_caches(interval));
     let watched = stores.clone();
     base::task::spawn_restarting("disk_space", move || watched.clone().make_room());
@@ -208,7 +210,8 @@ async fn run_until_stopped(
     flush_on_shutdown: bool,
 ) -> Result<()> {
     let mut result = Ok(());
-    let (shutdown, delay) = (server.shutdown_sender(), server.shutdown_delay());
+    let shutdown = server.shutdown_sender();
+    let delay = server.shutdown_delay();
     let stop = async {
         tokio::select! {
             () = signals.stop => {

@@ -96,7 +96,9 @@ impl PrometheusImport {
         clock: &Clock,
     ) -> Option<Arc<Self>> {
         let directory = installation.prometheus_directory(config)?;
-        let (config, limits, clock) = (config.clone(), limits.clone(), clock.clone());
+        let config = config.clone();
+        let limits = limits.clone();
+        let clock = clock.clone();
         Some(Arc::new(base::task::run_blocking(move || Self::new(&directory, config, limits, clock)).await))
     }
 
@@ -104,7 +106,8 @@ impl PrometheusImport {
         let directory = directory.canonicalize().unwrap_or_else(|_| directory.to_owned());
         let status = ImportStatus { directory: directory.display().to_string(), ..ImportStatus::default() };
         let progress = Mutex::new(Progress::read(Path::new(&config.common.path_prefix), clock.now_ns()));
-        let (missing, status) = (Mutex::default(), watch::Sender::new(status));
+        let missing = Mutex::default();
+        let status = watch::Sender::new(status);
         let mut import =
             Self { directory, config, limits, clock, progress, missing, status, predecessor: None };
         // An error can be ignored here, because the first import pass reports it.
@@ -124,8 +127,10 @@ impl PrometheusImport {
     }
 
     fn retention(&self) -> Result<Retention> {
-        let (limits, signal) = ((self.limits)(&Tenant::single()), Signal::Sample);
-        let (period, rules) = (limits.retention(signal), limits.stream_retention(signal));
+        let limits = (self.limits)(&Tenant::single());
+        let signal = Signal::Sample;
+        let period = limits.retention(signal);
+        let rules = limits.stream_retention(signal);
         Retention::new(signal, period, rules, self.clock.now_ns())
     }
 
@@ -141,10 +146,12 @@ impl PrometheusImport {
             *self.missing.lock() = Vec::from_iter((!progress.is_complete).then_some(unknown));
         })?;
         progress.follow(found.iter().map(|(source, _)| source), self.clock.now_ns());
-        let (mut parts, mut total_bytes) = (Vec::new(), 0);
+        let mut parts = Vec::new();
+        let mut total_bytes = 0;
         for (source, range_ms) in found {
             let [start_ns, end_ns] = [range_ms.start, range_ms.end].map(|ms| ms.saturating_mul(MS_NS));
-            let (key, end_ns) = (progress::key(&source), end_ns.min(progress.switch_ns));
+            let key = progress::key(&source);
+            let end_ns = end_ns.min(progress.switch_ns);
             if end_ns > retention.oldest_ns() {
                 total_bytes += source.bytes;
                 if !progress.done.contains(&key) && !skipped.contains(&key) {
@@ -171,7 +178,8 @@ impl PrometheusImport {
             predecessor.set_alerts(self.read_alerts().await, self.clock.now_ns());
             let mut startup = stores.startup_progress();
             while startup.phase() != Phase::Ready && startup.changed().await {}
-            let (mut rejections, mut pause) = (Rejections::default(), RETRY_PAUSE_MIN);
+            let mut rejections = Rejections::default();
+            let mut pause = RETRY_PAUSE_MIN;
             loop {
                 let errors = self.import_all(&context, &mut rejections).await;
                 self.progress.lock().is_complete |= errors.is_empty();
@@ -207,7 +215,8 @@ impl PrometheusImport {
 
     /// Tries each part once, and returns the errors.
     async fn import_all(self: &Arc<Self>, context: &Context, rejections: &mut Rejections) -> Vec<String> {
-        let (planner, skipped) = (self.clone(), rejections.keys.clone());
+        let planner = self.clone();
+        let skipped = rejections.keys.clone();
         let (parts, mut errors) = match base::task::run_blocking(move || planner.plan(&skipped)).await {
             Ok(parts) => (parts, Vec::new()),
             Err(error) => (Vec::new(), vec![error.to_string()]),
@@ -241,17 +250,20 @@ impl PrometheusImport {
         let offset = self.progress.lock().positions.get(&part.key).copied().unwrap_or(0);
         let kept = KeptSamples { retention: self.retention()?, ..KeptSamples::default() };
         let options = ReadOptions { labels: Labels::default(), from_ms: i64::MIN, to_ms: i64::MAX, kept };
-        let ((sender, mut batches), (ended, summary)) =
-            (mpsc::channel(PUSHES_MAX), tokio::sync::oneshot::channel());
-        let (sources, starts) = ([part.source.clone()], [Position { offset, is_filtered: false }]);
+        let (sender, mut batches) = mpsc::channel(PUSHES_MAX);
+        let (ended, summary) = tokio::sync::oneshot::channel();
+        let sources = [part.source.clone()];
+        let starts = [Position { offset, is_filtered: false }];
         // The process does not wait for this thread when it exits.
         let read = move || drop(ended.send(read_all(&sources, &starts, &options, &sender)));
         base::task::spawn_job_thread("import_reader", read)
             .map_err(|error| Error::unavailable("cannot start a thread").with_source(error))?;
         let pushes = stream::poll_fn(move |task| batches.poll_recv(task)).map(|batch| push(context, batch));
         let mut answers = pushes.buffered(PUSHES_MAX).boxed();
-        let (before_bytes, mut rejection) = (self.status.borrow().done_bytes, None);
-        let (mut saved, mut logged) = (Instant::now(), Instant::now());
+        let before_bytes = self.status.borrow().done_bytes;
+        let mut rejection = None;
+        let mut saved = Instant::now();
+        let mut logged = Instant::now();
         while let Some(answer) = answers.next().await {
             let (batch, unstored) = answer?;
             rejection = rejection.or(unstored.error);
@@ -306,7 +318,8 @@ impl PrometheusImport {
     /// Saves the progress. A failure only means that some samples are imported again, and duplicates are
     /// stored once.
     async fn save(&self) {
-        let (progress, data) = (self.progress.lock().clone(), PathBuf::from(&self.config.common.path_prefix));
+        let progress = self.progress.lock().clone();
+        let data = PathBuf::from(&self.config.common.path_prefix);
         if let Err(error) = base::task::run_blocking(move || progress.write(&data)).await {
             tracing::warn!(%error, "cannot record the progress of the import; a restart will repeat a part of it");
         }
@@ -317,7 +330,8 @@ async fn push(context: &Context, batch: Batch) -> Result<(Batch, UnstoredRows)> 
     if batch.body.is_empty() {
         return Ok((batch, UnstoredRows::default()));
     }
-    let (tenant, mut attempts) = (Tenant::single(), 1);
+    let tenant = Tenant::single();
+    let mut attempts = 1;
     loop {
         match store_samples(context, &tenant, batch.body.clone()).await {
             Ok(unstored) => return Ok((batch, unstored)),

@@ -41,9 +41,11 @@ pub fn start(
     });
     let reporting = Arc::downgrade(&service);
     node.sources().add(move || reporting.upgrade().map(|service| service.reports()).unwrap_or_default());
-    let (stores, running) = (stores.clone(), service.clone());
+    let stores = stores.clone();
+    let running = service.clone();
     base::task::spawn_restarting("pushgateway", move || {
-        let (mut progress, running) = (stores.startup_progress(), running.clone());
+        let mut progress = stores.startup_progress();
+        let running = running.clone();
         async move {
             while progress.phase() != Phase::Ready {
                 if !progress.changed().await {

@@ -62,7 +62,9 @@ impl ForwardingAppend {
         registry: &Registry,
         clock: &Clock,
     ) -> Arc<Self> {
-        let (tenancy, clock, next_log_ns) = (tenancy.clone(), clock.clone(), AtomicI64::new(i64::MIN));
+        let tenancy = tenancy.clone();
+        let clock = clock.clone();
+        let next_log_ns = AtomicI64::new(i64::MIN);
         let warnings = registry.warnings().clone();
         let path = forwarder.directory().join(TENANT_FILE);
         // Without a readable file, `may_forward` reports the samples that are withheld.

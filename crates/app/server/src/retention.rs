@@ -78,7 +78,8 @@ impl AgreedRetention {
     pub fn limits(self: &Arc<Self>, limits: TenantLimits) -> TenantLimits {
         let agreed = self.clone();
         Arc::new(move |tenant| {
-            let (mut limits, state) = (limits(tenant), agreed.state.load());
+            let mut limits = limits(tenant);
+            let state = agreed.state.load();
             for other in state.others.iter().map(|settings| settings.of(tenant.as_str())) {
                 if *other != TenantRetention::new(&limits, true) {
                     other.extend(Arc::make_mut(&mut limits));
@@ -112,9 +113,11 @@ impl AgreedRetention {
     /// Raises a warning if a disagreement, or an unread record, lasts for `ROLLOUT_TIME`.
     async fn follow(&self, expected: &ExpectedMembers, warnings: &Warnings) {
         let Some(mut own) = self.own.get().cloned() else { return };
-        let (mut peers, mut warn_at) = (expected.watch_peer_retention(), None::<Instant>);
+        let mut peers = expected.watch_peer_retention();
+        let mut warn_at = None::<Instant>;
         loop {
-            let (settings, known) = (own.borrow_and_update().clone(), peers.borrow_and_update().clone());
+            let settings = own.borrow_and_update().clone();
+            let known = peers.borrow_and_update().clone();
             expected.set_retention(serde_json::to_value(&*settings).unwrap_or_default());
             if let Some(peers) = &known {
                 self.update(&settings, peers);
@@ -150,7 +153,9 @@ impl AgreedRetention {
 impl State {
     /// Compares `peers` with each other, and with the name and settings of this node if it is a compactor.
     fn new(own: Option<(&Arc<str>, &Arc<RetentionSettings>)>, peers: &[PeerRetention]) -> Self {
-        let (mut parsed, mut groups, mut unknown) = (BTreeMap::new(), Vec::new(), Vec::new());
+        let mut parsed = BTreeMap::new();
+        let mut groups = Vec::new();
+        let mut unknown = Vec::new();
         for PeerRetention { node, settings, has_left } in peers {
             let settings = settings.as_ref().and_then(|(digest, value)| {
                 let parse = || RetentionSettings::deserialize(&**value).ok().map(Arc::new);

@@ -50,7 +50,8 @@ impl RetentionReporter {
         bucket: Bucket,
         pins: Arc<pins::PinStore>,
     ) -> Self {
-        let (admitted, turn) = (Semaphore::new(REPORTS_MAX), tokio::sync::Mutex::default());
+        let admitted = Semaphore::new(REPORTS_MAX);
+        let turn = tokio::sync::Mutex::default();
         Self { config, limits, agreed, bucket, pins, admitted, turn }
     }
 
@@ -64,7 +65,8 @@ impl RetentionReporter {
         }
         apply(proposed, &mut config);
         let of_node = RuntimeLimits::open(&config).map_err(|error| Error::invalid(format!("{error:#}")))?;
-        let (limits, read_sizes) = (of_node.enforced(), of_node.size_limits());
+        let limits = of_node.enforced();
+        let read_sizes = of_node.size_limits();
         Ok(Settings { config, of_node, limits, sizes: read_sizes() })
     }
 
@@ -124,7 +126,8 @@ fn apply(proposed: &Retention, config: &mut Config) {
 
 fn expired_data(expired: ExpiredRows) -> ExpiredData {
     let ExpiredRows { tenant, rows, bytes, min_ns, max_ns, is_estimate } = expired;
-    let (oldest_ms, newest_ms) = (min_ns / MS_NS, max_ns / MS_NS);
+    let oldest_ms = min_ns / MS_NS;
+    let newest_ms = max_ns / MS_NS;
     ExpiredData { tenant: tenant.to_string(), entries: rows, bytes, oldest_ms, newest_ms, is_estimate }
 }
 
@@ -136,7 +139,8 @@ impl ReportRetention for RetentionReporter {
             };
             let _admitted = self.admitted.try_acquire().map_err(busy)?;
             let _turn = self.turn.lock().await;
-            let (settings, now_ns) = (self.settings(proposed)?, self.bucket.clock().confirmed_ns());
+            let settings = self.settings(proposed)?;
+            let now_ns = self.bucket.clock().confirmed_ns();
             let mut signals = Vec::new();
             for signal in Signal::ALL {
                 signals.push(self.signal_report(&settings, signal, now_ns).await?);

@@ -86,7 +86,8 @@ pub struct RulerParts<'a> {
 pub fn start(parts: &RulerParts<'_>) -> Result<RuleServices> {
     let config = parts.config.clone();
     let files = parts.files.clone();
-    let (sink, notifier) = (parts.distributor.clone(), parts.distributor.notifier.clone());
+    let sink = parts.distributor.clone();
+    let notifier = parts.distributor.notifier.clone();
     let sink = crate::detail::DetailOfAlerts::new(parts.detail.clone(), parts.clock.clone(), sink);
     let ambiguous = Ambiguous::preferring(config.ruler.prefer_promql);
     let sink = pins::PinningSink::start(parts.pins.clone(), ambiguous, Arc::new(sink));
@@ -107,8 +108,10 @@ pub fn start(parts: &RulerParts<'_>) -> Result<RuleServices> {
         notifier,
         others: None,
     };
-    let (stores, store) = (parts.stores.clone(), services.store.clone());
-    let (objects, catalog) = (parts.objects.cloned(), parts.integrations.clone());
+    let stores = parts.stores.clone();
+    let store = services.store.clone();
+    let objects = parts.objects.cloned();
+    let catalog = parts.integrations.clone();
     let predecessor = parts.predecessor.clone();
     base::task::spawn("ruler_start", async move {
         if let Some(predecessor) = predecessor {
@@ -119,7 +122,9 @@ pub fn start(parts: &RulerParts<'_>) -> Result<RuleServices> {
             base::task::spawn("kubernetes_rules", objects.follow_rules(ruler.clone()));
         }
         if catalog.enables_any_alerts() {
-            let (ruler, store, stores) = (ruler.clone(), store.clone(), stores.clone());
+            let ruler = ruler.clone();
+            let store = store.clone();
+            let stores = stores.clone();
             base::task::spawn_restarting("integration_alerts", move || {
                 integration_alerts::follow(ruler.clone(), catalog.clone(), store.clone(), stores.clone())
             });
@@ -210,9 +215,12 @@ async fn watch_files(
     registry: base::metrics::Registry,
 ) {
     let result = ReloadResult::new(&registry);
-    let (mut file_watch, mut trigger, mut has_errors) = (FileWatch::default(), Trigger::Reload, false);
+    let mut file_watch = FileWatch::default();
+    let mut trigger = Trigger::Reload;
+    let mut has_errors = false;
     loop {
-        let (files, ruler) = (places.borrow_and_update().clone(), ruler.clone());
+        let files = places.borrow_and_update().clone();
+        let ruler = ruler.clone();
         let errors;
         (file_watch, errors) = base::task::run_blocking(move || {
             let errors = file_watch.check(&files, trigger).map(|loaded| apply_files(&ruler, loaded));

@@ -156,7 +156,8 @@ impl RuntimeLimits {
         shared_limits: &[DerivedLimit],
         confirm: impl FnOnce(bool) -> Result<()>,
     ) -> Result<()> {
-        let (mut file, old) = (self.file.lock(), self.current.load_full());
+        let mut file = self.file.lock();
+        let old = self.current.load_full();
         let with_text = |text| Snapshot::new(config.clone(), shared_limits, text);
         let mut new = read(config).and_then(with_text).or_else(|error| {
             // A broken runtime file has its own warning, and must not block a reload that removes a user, for
@@ -182,7 +183,8 @@ impl RuntimeLimits {
 
     /// Starts a task that checks the runtime file every `interval`, and reloads it if it has changed.
     pub(crate) fn follow_file(self: &Arc<Self>, interval: Duration, registry: &Registry) {
-        let (limits, registry) = (self.clone(), registry.clone());
+        let limits = self.clone();
+        let registry = registry.clone();
         base::task::spawn_restarting("runtime_config", move || {
             limits.clone().watch(interval, registry.clone())
         });
@@ -208,7 +210,9 @@ impl RuntimeLimits {
     /// Reloads the runtime file. Returns whether its newest version is in effect, and the names of the
     /// tenants whose limits changed, joined by `|`.
     fn read_again(&self) -> (bool, String) {
-        let (mut file, old, mut tenants) = (self.file.lock(), self.current.load_full(), String::new());
+        let mut file = self.file.lock();
+        let old = self.current.load_full();
+        let mut tenants = String::new();
         let is_in_force = file.update(read(&old.config), |text| {
             let new = Snapshot::new(old.config.clone(), &old.shared_limits, text.clone())?;
             tenants = changed_tenants(&old.single.overrides, &new.single.overrides);
@@ -223,7 +227,8 @@ impl Snapshot {
     /// Builds the limits from `config` and the runtime file's `text`. Logs the keys of `text` that have no
     /// effect.
     fn new(config: Arc<Config>, shared_limits: &[DerivedLimit], text: Option<String>) -> Result<Self> {
-        let (defaults, is_enabled) = (&config.limits_config, config.compactor.retention_enabled);
+        let defaults = &config.limits_config;
+        let is_enabled = config.compactor.retention_enabled;
         let parse = |defaults: &Limits| match &text {
             Some(text) => parse_overrides(text, defaults),
             None => Ok(Default::default()),
@@ -246,7 +251,8 @@ impl Snapshot {
             single.overrides.iter().map(|(tenant, entry)| (tenant.clone(), entry.configured.clone()));
         let retention =
             Arc::new(RetentionSettings::new(&config).with_overrides(is_enabled, &overrides.collect()));
-        let (shared_limits, sizes) = (shared_limits.to_vec(), SizeLimits::of(&config));
+        let shared_limits = shared_limits.to_vec();
+        let sizes = SizeLimits::of(&config);
         Ok(Self { config, shared_limits, text, single, shared, sizes, retention })
     }
 }

@@ -24,7 +24,8 @@ pub fn start(
     pins: std::sync::Arc<pins::PinStore>,
     node: &ClusterNode,
 ) -> Result<()> {
-    let (store, division) = (stores.shared().traces, node.division());
+    let store = stores.shared().traces;
+    let division = node.division();
     let sampler = Sampler::new(SamplerParts {
         stores: by_signal.as_ref().map(|store| store.select.clone()),
         operate: by_signal.traces.operate.clone(),

@@ -197,7 +197,8 @@ pub fn start(
         Vec::from_iter(has_jobs.then(|| Report { source: Source::any_scraper(), failure: None }))
     });
     let jobs = Arc::new(ScrapeJobs { scraper, waiting: Mutex::new(Some(config.clone())) });
-    let (stores, started) = (stores.clone(), jobs.clone());
+    let stores = stores.clone();
+    let started = jobs.clone();
     base::task::spawn("scrape_start", async move {
         let mut progress = stores.startup_progress();
         while progress.phase() != Phase::Ready {

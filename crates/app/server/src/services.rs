@@ -162,7 +162,8 @@ pub async fn start(
     let core = start_core(foundation, by_signal, quotas).await?;
     let shared = SharedWithRuler::start(foundation, &core, pins, &deletes)?;
     let (rule_files, watched_rule_files) = watch::channel(lifecycle::rule_files(config));
-    let (objects, span_metrics) = (ClusterObjects::new(config, registry)?, span_metrics(node, &core));
+    let objects = ClusterObjects::new(config, registry)?;
+    let span_metrics = span_metrics(node, &core);
     let Alerting { alertmanager, routes, rules, distributor } =
         start_alerting(foundation, &core, &shared, &span_metrics, objects.as_ref(), watched_rule_files)?;
     let SharedWithRuler { detail, pins, marks, usage, own_changes, ingest_rules, tenant_rules, .. } = shared;
@@ -174,7 +175,8 @@ pub async fn start(
     foundation.follow_access_labels(&access, &rules, &span_metrics);
     let scrape_jobs = scraper::start(&core, stores, tenant_rules.clone(), node)?;
     remote_write::send_metadata(&forwarder, core.admission.clone(), tenancy.clone());
-    let (config, limits) = (foundation.current.clone(), limits.clone());
+    let config = foundation.current.clone();
+    let limits = limits.clone();
     let reloaded = ReloadedParts { config, limits, scrape_jobs, forwarder, rule_files, routes, alert_labels };
     let services = Services {
         dashboards: Some(open_dashboards(foundation, &core, objects.as_ref())?),
@@ -246,7 +248,8 @@ async fn start_core(
     quotas: Quotas,
 ) -> Result<Core> {
     let Foundation { config, clock, registry, pool, bucket, limits, node, .. } = foundation;
-    let (limits, query_memory) = (&limits.by_tenant(), api::context::query_memory(config));
+    let limits = &limits.by_tenant();
+    let query_memory = api::context::query_memory(config);
     let delta_sums = stores.metrics.delta_sums(limits, &query_memory, pool);
     if let Some(import) = &foundation.import {
         import.warn_in(&mut stores.metrics.select);
@@ -418,7 +421,8 @@ fn start_alerting(
 
 fn span_metrics(node: &ClusterNode, core: &Core) -> Arc<SpanMetrics> {
     let append = core.stores.metrics.append.clone();
-    let (limits, name) = (core.limits.clone(), node.name_in_cluster());
+    let limits = core.limits.clone();
+    let name = node.name_in_cluster();
     let metrics = SpanMetrics::new(append, limits, core.clock.clone(), core.registry.clone(), name);
     let metrics =
         node.join_service_graphs(metrics.with_data_directory(core.config.common.path_prefix.as_ref()));

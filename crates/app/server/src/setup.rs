@@ -208,7 +208,8 @@ impl Setup {
     }
 
     fn changes(&self, choices: &Choices, tls: &TlsConfig, url: &str) -> Vec<KeyChange> {
-        let (config, mut changes) = (&self.config, Vec::new());
+        let config = &self.config;
+        let mut changes = Vec::new();
         if self.sets_data {
             changes.push(("common.path_prefix", Some(json!(self.data.to_string_lossy()))));
         }
@@ -295,7 +296,8 @@ impl Setup {
 }
 
 fn tls_config(certificate: &Path, key: &Path) -> TlsConfig {
-    let (cert_file, key_file) = (certificate.display().to_string(), key.display().to_string());
+    let cert_file = certificate.display().to_string();
+    let key_file = key.display().to_string();
     TlsConfig { cert_file, key_file, ..TlsConfig::default() }
 }
 

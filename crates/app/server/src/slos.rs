@@ -30,11 +30,13 @@ pub fn start(ruler: Arc<Ruler>, peers: Option<SloPeers>, metrics: Arc<SpanMetric
 }
 
 async fn follow(ruler: Arc<Ruler>, peers: Option<SloPeers>, metrics: Arc<SpanMetrics>) {
-    let (mut changes, started) = (ruler.changes(), Instant::now());
+    let mut changes = ruler.changes();
+    let started = Instant::now();
     let mut remote = BTreeMap::<SpanSli, Instant>::new();
     loop {
         if let Some(peers) = &peers {
-            let (slis, now) = (peers.span_slis().await, Instant::now());
+            let slis = peers.span_slis().await;
+            let now = Instant::now();
             let has_room = remote.len() <= KEPT_MAX;
             remote.retain(|_, seen| has_room && seen.elapsed() < KEEP);
             remote.extend(slis.into_iter().map(|sli| (sli, now)));

@@ -173,7 +173,8 @@ impl Sources {
 
     fn update(&self) {
         self.stops.note_running(self.members.own().state != State::Joining, self.clock.now_ns());
-        let (view, distributors) = (self.members.view(), self.members.with_role(Role::Distributor));
+        let view = self.members.view();
+        let distributors = self.members.with_role(Role::Distributor);
         let is_distributor = |name: &str| distributors.iter().any(|member| *member.name == *name);
         let others = view.members().iter().filter(|status| !view.is_own(&status.member.name));
         let peers: Vec<_> = others.map(|status| peer(status, is_distributor(&status.member.name))).collect();
@@ -236,8 +237,9 @@ impl Sources {
     }
 
     fn overdue_scrapes(&self, peers: &[Peer]) -> Vec<Stop> {
-        let (name, now_ns, can_judge) =
-            (self.members.own().name.clone(), self.clock.now_ns(), self.can_judge_scrapes());
+        let name = self.members.own().name.clone();
+        let now_ns = self.clock.now_ns();
+        let can_judge = self.can_judge_scrapes();
         let names = peers.iter().map(|peer| &peer.name).chain([&name]);
         // How far each node's clock is behind this node's, up to `SKEW_NS_MAX`. A clock that is ahead or has
         // not been measured counts as 0.

@@ -20,7 +20,9 @@ const VALID_NS: i64 = 4 * MINUTE_NS;
 
 /// Keeps the alert firing for each tenant that is at its limit in this process.
 pub fn start(core: &Core, metrics: Arc<SpanMetrics>, sink: AlertDistributor) {
-    let (sink, clock, url) = (Arc::new(sink), core.clock.clone(), external_url(&core.config));
+    let sink = Arc::new(sink);
+    let clock = core.clock.clone();
+    let url = external_url(&core.config);
     base::task::spawn_restarting("span_metrics_alert", move || {
         watch(metrics.clone(), sink.clone(), clock.clone(), url.clone())
     });

@@ -74,7 +74,8 @@ pub async fn open_bucket(
     // The credentials of other roles may allow no writes on purpose.
     let stores_blocks = |role: &Role| matches!(role, Role::Ingester | Role::Compactor);
     if Role::of_target(&config.target)?.iter().any(stores_blocks) {
-        let (checked, warnings) = (bucket.clone(), registry.warnings().clone());
+        let checked = bucket.clone();
+        let warnings = registry.warnings().clone();
         base::task::spawn_restarting("bucket_checks", move || {
             keep_checked(checked.clone(), warnings.clone())
         });

@@ -35,7 +35,8 @@ impl Stores {
             let store = Store::open(signal, shared.clone()).await;
             store.with_context(|| format!("cannot open the store of {}", signal.name()))
         };
-        let (logs, metrics) = (open(Signal::Line).await?, open(Signal::Sample).await?);
+        let logs = open(Signal::Line).await?;
+        let metrics = open(Signal::Sample).await?;
         Ok(Self(PerSignal { logs, metrics, traces: open(Signal::Span).await? }))
     }
 

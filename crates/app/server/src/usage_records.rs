@@ -24,7 +24,8 @@ pub fn start(
     deletes: &Arc<DeleteRequests>,
     division: Division,
 ) -> Result<Arc<UsageService>> {
-    let (interval, stores) = (core.config.trefoil.usage_save_interval, stores.shared());
+    let interval = core.config.trefoil.usage_save_interval;
+    let stores = stores.shared();
     ensure!(interval.ns() >= SECOND_NS, "trefoil.usage_save_interval is {interval}; set it to at least 1s");
     let service = Arc::new(UsageService::new(UsageParts {
         stores: core.stores.as_ref().map(|store| store.select.clone()),
@@ -39,10 +40,12 @@ pub fn start(
             stores.values().iter().flat_map(|store| store.tenants_with_blocks()).collect()
         }),
     }));
-    let (for_reads, for_ledger) = (service.clone(), service.clone());
+    let for_reads = service.clone();
+    let for_ledger = service.clone();
     base::task::spawn_restarting("usage_reads", move || for_reads.clone().keep_reads(interval.duration()));
     base::task::spawn_restarting("usage_ledger", move || {
-        let (service, division) = (for_ledger.clone(), division.clone());
+        let service = for_ledger.clone();
+        let division = division.clone();
         async move {
             loop {
                 tokio::time::sleep(interval.duration()).await;

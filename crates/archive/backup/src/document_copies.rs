@@ -81,8 +81,9 @@ async fn copy(
     replaces: bool,
     stats: &mut DocumentStats,
 ) -> Result<()> {
-    let (from, to, part) =
-        (Documents::open(from, kind), Documents::open(to, kind), kind.folder().unwrap_or_default());
+    let from = Documents::open(from, kind);
+    let to = Documents::open(to, kind);
+    let part = kind.folder().unwrap_or_default();
     for name in from.versions("").await?.into_keys().filter(|name| belongs_to(name, tenant)) {
         let Some(document) = from.read(&name).await? else { continue };
         let decide = |present: Option<Document>| {

@@ -170,7 +170,8 @@ impl OlderBlocks {
 
     /// Copies everything, and tries again until it is done.
     async fn copy(self, missing: Arc<MissingRows>) {
-        let (folder, target) = (self.folder.display(), self.bucket.address());
+        let folder = self.folder.display();
+        let target = self.bucket.address();
         tracing::info!(%folder, target, "copying the blocks of the earlier local storage; older data is missing until the copy is complete");
         while let Err(error) = self.try_copy(&missing).await {
             tracing::warn!(error = %format!("{error:#}"), retry_after = ?RETRY_PAUSE, "cannot copy older blocks");
@@ -192,7 +193,8 @@ impl OlderBlocks {
             Ranges::new(copies.iter().filter_map(|(signal, copy)| Some((*signal, copy.missing_range()?))))
         };
         missing.publish_own(ranges(&copies)).await?;
-        let (mut published, mut reported) = (Instant::now(), Instant::now());
+        let mut published = Instant::now();
+        let mut reported = Instant::now();
         while let Some(signal) = ranges(&copies).newest() {
             let Some((_, copy)) = copies.iter_mut().find(|(other, _)| *other == signal) else { break };
             let report = |done_bytes, total_bytes| {
@@ -229,7 +231,8 @@ impl OlderBlocks {
 }
 
 async fn write_marker(local: &Bucket, marker: &Marker) -> Result<()> {
-    let (documents, content) = (Documents::open(local, StateKind::MoveMarker), serde_json::to_vec(marker)?);
+    let documents = Documents::open(local, StateKind::MoveMarker);
+    let content = serde_json::to_vec(marker)?;
     documents.update(MARKER, |_| Ok(Edit::Replace(content.clone(), ()))).await?;
     Ok(())
 }

@@ -77,7 +77,8 @@ impl Schedule {
         if settings.destination.is_empty() {
             return Ok(None);
         }
-        let (interval, at) = (settings.interval, &settings.at);
+        let interval = settings.interval;
+        let at = &settings.at;
         if interval.ns() < SECOND_NS {
             bail!("trefoil.backup.interval: {interval} is too short; set at least 1s");
         }
@@ -136,9 +137,11 @@ impl ScheduledBackups {
     /// Makes each backup when it is due, until `stop` completes. `stop` is polled only between runs.
     pub fn run<'a>(&'a self, mut stop: BoxFuture<'a, ()>) -> BoxFuture<'a, ()> {
         Box::pin(async move {
-            let (mut backoff, mut done_ns) = (Backoff::new(RETRY_PAUSE, RETRY_PAUSE_MAX), None);
+            let mut backoff = Backoff::new(RETRY_PAUSE, RETRY_PAUSE_MAX);
+            let mut done_ns = None;
             loop {
-                let (due_ns, mut retry_pause) = (self.schedule.due_ns(self.clock.now_ns()), None);
+                let due_ns = self.schedule.due_ns(self.clock.now_ns());
+                let mut retry_pause = None;
                 if !self.node.leads() {
                     done_ns = None;
                     self.clear_status();
@@ -186,7 +189,8 @@ impl ScheduledBackups {
 
     /// Waits for `work`, and warns if it takes so long that the next backup is missed.
     async fn watch<T>(&self, work: impl Future<Output = T>) -> T {
-        let (mut work, limit) = (Box::pin(work), self.schedule.interval.duration().max(RUN_TIME_MIN));
+        let mut work = Box::pin(work);
+        let limit = self.schedule.interval.duration().max(RUN_TIME_MIN);
         if let Ok(result) = timeout(limit, &mut work).await {
             return result;
         }
@@ -233,7 +237,9 @@ impl ScheduledBackups {
         flushed?;
         let until_ns = outcome.complete_until_ns.context(NOT_IN_STORAGE)?;
         self.show_time(until_ns);
-        let (state, blocks, bytes) = (outcome.state, outcome.blocks.blocks, outcome.blocks.bytes);
+        let state = outcome.state;
+        let blocks = outcome.blocks.blocks;
+        let bytes = outcome.blocks.bytes;
         tracing::info!(destination = %self.destination, state, blocks, bytes, "made a backup");
         if !outcome.is_private {
             tracing::warn!(destination = %self.destination, "other users can read the backup, because its permissions cannot be changed");
@@ -308,7 +314,8 @@ mod tests {
 
     #[test]
     fn backups_are_due_at_the_time_of_the_day_and_in_steps_from_it() {
-        let (nightly, day_ns) = (schedule(|_| {}).unwrap().unwrap(), 20_000 * DAY_NS);
+        let nightly = schedule(|_| {}).unwrap().unwrap();
+        let day_ns = 20_000 * DAY_NS;
         assert_eq!(nightly.due_ns(day_ns + 2 * HOUR_NS), day_ns + 2 * HOUR_NS);
         assert_eq!(nightly.due_ns(day_ns + 2 * HOUR_NS - 1), day_ns - 22 * HOUR_NS);
         let often =

@@ -55,7 +55,8 @@ impl Column {
     }
 
     pub fn write(self, writer: &mut ColumnWriter<'_>) -> Result<()> {
-        let (definitions, repetitions) = (&self.definitions[..], &self.repetitions[..]);
+        let definitions = &self.definitions[..];
+        let repetitions = &self.repetitions[..];
         match writer {
             ColumnWriter::Int64ColumnWriter(writer) => {
                 writer.write_batch(&self.integers, Some(definitions), Some(repetitions))?;
@@ -178,7 +179,8 @@ impl Columns {
         items: impl IntoIterator<Item = T>,
         fill: impl Fn(&mut Self, T),
     ) {
-        let (first, outer) = (self.next, self.levels);
+        let first = self.next;
+        let outer = self.levels;
         self.levels = Levels { definition: outer.definition + 1, lists: outer.lists + 1, ..outer };
         for item in items {
             self.next = first;

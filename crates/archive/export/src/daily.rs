@@ -168,7 +168,8 @@ impl DailyExport {
             delay_ns: self.settings.delay.ns(),
             received_after_ns,
         };
-        let (mut failures, mut skipped) = (0, 0);
+        let mut failures = 0;
+        let mut skipped = 0;
         let late = self.node.late_days(signal, &query).await.unwrap_or_else(|error| {
             failures += 1;
             self.report_failure(tenant, signal, &error, "the daily export cannot look for late data");

@@ -107,8 +107,10 @@ impl Download {
             let Some(mut download) = download else { return Ok(None) };
             // After a timeout, send a frame without content, which only reports the progress.
             let chunk = timeout(FRAME_INTERVAL, download.next()).await.unwrap_or(Ok(Some(Bytes::new())));
-            let (done, error) = (matches!(chunk, Ok(None)), chunk.as_ref().err().map(Error::to_string));
-            let (rows, permille) = (download.progress.rows(), download.progress.permille());
+            let done = matches!(chunk, Ok(None));
+            let error = chunk.as_ref().err().map(Error::to_string);
+            let rows = download.progress.rows();
+            let permille = download.progress.permille();
             let rest = (!done && error.is_none()).then_some(download);
             let content = chunk.ok().flatten().unwrap_or_default();
             let header = FrameHeader { bytes: content.len() as u64, rows, permille, done, error };

@@ -9,7 +9,8 @@ use query::logql::run::pipeline::{Pipeline, Scratch};
 
 /// Adds the lines of `run` that pass `pipeline`.
 pub fn add(table: &mut Table, run: &Run, pipeline: &Pipeline) -> Result<()> {
-    let (pipeline, mut scratch) = (pipeline.for_stream(&run.stream.labels), Scratch::default());
+    let pipeline = pipeline.for_stream(&run.stream.labels);
+    let mut scratch = Scratch::default();
     for stored in run.rows.rows() {
         base::pool::check_cancelled()?;
         let Some(mut line) = pipeline.line(&mut scratch, stored) else { continue };

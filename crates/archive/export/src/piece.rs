@@ -42,7 +42,8 @@ impl Piece {
     pub fn accept(&mut self, mut run: Run) -> Option<Run> {
         self.range.start_ns = run.bound_ns.clamp(self.range.start_ns, self.range.end_ns);
         let stream = xxh3_128(run.stream.labels.bytes());
-        let (first_ns, last_ns) = (*run.rows.ts_ns().first()?, *run.rows.ts_ns().last()?);
+        let first_ns = *run.rows.ts_ns().first()?;
+        let last_ns = *run.rows.ts_ns().last()?;
         if let Some(earlier) = self.earlier.get(&stream) {
             let is_read =
                 |ts_ns| earlier.iter().any(|(first_ns, last_ns)| (*first_ns..=*last_ns).contains(&ts_ns));

@@ -82,9 +82,11 @@ pub async fn read(export: &Export, output: &mut Output<'_>) -> Result<()> {
     let mut reader = Reader { export, output, stats: Arc::default(), runs: 0 };
     // A page of samples covers many hours, and is decoded again for each window.
     let usual_ns = if export.scope.signal.has_floats() { 6 * HOUR_NS } else { HOUR_NS };
-    let (mut rest, mut window_ns) = (export.scope.range, usual_ns);
+    let mut rest = export.scope.range;
+    let mut window_ns = usual_ns;
     while rest.start_ns < rest.end_ns {
-        let (end_ns, runs_before) = (rest.start_ns.saturating_add(window_ns).min(rest.end_ns), reader.runs);
+        let end_ns = rest.start_ns.saturating_add(window_ns).min(rest.end_ns);
+        let runs_before = reader.runs;
         reader.read_window(TimeRange::new(rest.start_ns, end_ns)).await?;
         reader.report(end_ns);
         window_ns = if reader.runs == runs_before { window_ns.saturating_mul(2) } else { usual_ns };
@@ -137,7 +139,8 @@ impl Reader<'_, '_> {
     }
 
     async fn read_part(&mut self, part: &Part<'_>, range: TimeRange) -> Result<()> {
-        let (mut pieces, mut pauses) = (vec![Piece::new(range)], RETRY_SECONDS.iter());
+        let mut pieces = vec![Piece::new(range)];
+        let mut pauses = RETRY_SECONDS.iter();
         while let Some(mut piece) = pieces.pop() {
             let runs_before = self.runs;
             let attempt = self.attempt(part, &mut piece).await?;
@@ -165,7 +168,8 @@ impl Reader<'_, '_> {
 
     /// Reads `piece` with one selection. An `Err` ends the export, while errors of the store are [`Attempt::Failed`].
     async fn attempt(&mut self, part: &Part<'_>, piece: &mut Piece) -> Result<Attempt> {
-        let (scope, started) = (&self.export.scope, Instant::now());
+        let scope = &self.export.scope;
+        let started = Instant::now();
         let mut runs = scope.store.select(Selection {
             range: piece.range,
             shard: piece.shard,
@@ -174,7 +178,9 @@ impl Reader<'_, '_> {
             ..part.selection.clone()
         });
         let job_bytes_max = crate::table::group_bytes(&scope.memory).min(JOB_BYTES);
-        let (mut job, mut job_bytes, mut deadline) = (Vec::new(), 0, None);
+        let mut job = Vec::new();
+        let mut job_bytes = 0;
+        let mut deadline = None;
         let attempt = loop {
             let run = match runs.next().await {
                 None => break Attempt::Complete,

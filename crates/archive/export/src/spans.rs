@@ -28,7 +28,8 @@ pub fn add(table: &mut Table, run: Run, matches: &SpanMatches) -> Result<()> {
     let columns =
         columns.ok_or_else(|| Error::corrupt(format!("a span of {} cannot be read", run.stream.labels)))?;
     let origin = Origin::from_labels(run.stream.labels.as_ref());
-    let (resource, scope) = (texts(&origin.resource.attributes), texts(&origin.scope.attributes));
+    let resource = texts(&origin.resource.attributes);
+    let scope = texts(&origin.scope.attributes);
     for (span, is_replaced) in columns.spans().zip(replaced_versions(&columns)) {
         if is_replaced || !matches.contains(OriginSpan { span, origin: &origin }) {
             continue;
@@ -53,7 +54,8 @@ pub fn add(table: &mut Table, run: Run, matches: &SpanMatches) -> Result<()> {
 
 /// Returns, for each span, whether a later version of it replaces it. Spans with equal start times are in arrival order.
 fn replaced_versions(columns: &SpanColumns) -> Vec<bool> {
-    let (mut is_replaced, mut last) = (vec![false; columns.len()], HashMap::new());
+    let mut is_replaced = vec![false; columns.len()];
+    let mut last = HashMap::new();
     for span in columns.spans() {
         if let Some(earlier) = last.insert((span.trace_id(), span.id(), span.kind()), span) {
             is_replaced[earlier.row()] =

@@ -61,7 +61,8 @@ impl Table {
             .build();
         let writer =
             SerializedFileWriter::new(Vec::new(), Arc::new(schema), Arc::new(properties)).map_err(failed)?;
-        let (columns, group_bytes) = (Columns::new(writer.schema_descr()), group_bytes(memory));
+        let columns = Columns::new(writer.schema_descr());
+        let group_bytes = group_bytes(memory);
         let lease = memory.lease(GROUP_COPIES * group_bytes)?;
         Ok(Self { writer, columns, group_bytes: group_bytes as usize, lease, rows: 0 })
     }

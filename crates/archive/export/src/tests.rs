@@ -69,7 +69,8 @@ pub struct FaultyStore(pub MemoryStore, pub Fault);
 
 impl Select for FaultyStore {
     fn select(&self, selection: Selection) -> RunStream {
-        let (fault, runs) = (self.1(&selection), self.0.select(selection));
+        let fault = self.1(&selection);
+        let runs = self.0.select(selection);
         let Some((count, kind)) = fault else { return runs };
         Box::pin(runs.take(count).chain(stream::iter([Err(Error::new(kind, "injected"))])))
     }
@@ -98,7 +99,8 @@ impl Sink for File {
 async fn prepare(store: impl Select + 'static, signal: Signal, query: &str) -> Result<Export> {
     let store: Arc<dyn Select> = Arc::new(store);
     let stores = Stores::new(PerSignal::new(|_| store.clone()), Pool::inline(), Clock::manual(DAY_NS));
-    let (range, memory) = (TimeRange::new(0, DAY_NS), ByteBudget::new("test", 1 << 20));
+    let range = TimeRange::new(0, DAY_NS);
+    let memory = ByteBudget::new("test", 1 << 20);
     let scope = Scope {
         tenant: Tenant::single(),
         signal,
@@ -153,7 +155,8 @@ async fn queries_that_return_no_stored_rows_are_rejected() {
 
 #[tokio::test]
 async fn only_floats_have_a_value() {
-    let (store, stale) = (MemoryStore::new(), f64::from_bits(STALE_BITS));
+    let store = MemoryStore::new();
+    let stale = f64::from_bits(STALE_BITS);
     let positive = Buckets { spans: vec![(1, 2)], counts: vec![3.0, 4.0] };
     for (ts_ns, sample) in [
         (1, Sample::Float(1.0)),

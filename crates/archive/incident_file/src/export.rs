@@ -172,7 +172,8 @@ impl Collector {
 
     /// Copies the rows of the chosen streams, and returns their number.
     async fn copy_streams(&mut self, signal: Signal, range: TimeRange) -> Result<u64> {
-        let (selectors, mut count) = (self.selectors(signal)?, 0);
+        let selectors = self.selectors(signal)?;
+        let mut count = 0;
         for (at, matchers) in selectors.iter().enumerate() {
             let mut runs = self.export.stores[signal].select(self.selection(signal, range, matchers.clone()));
             while let Some(Run { stream, rows, .. }) = self.next_run(&mut runs).await? {
@@ -197,7 +198,8 @@ impl Collector {
     /// Reads the history of the alerts that belong to the incident, and copies its lines unless their whole stream is chosen.
     /// Returns the number of these lines.
     async fn copy_history(&mut self, range: TimeRange) -> Result<u64> {
-        let (of_lines, of_series) = (self.selectors(Signal::Line)?, self.selectors(Signal::Sample)?);
+        let of_lines = self.selectors(Signal::Line)?;
+        let of_series = self.selectors(Signal::Sample)?;
         let history = vec![OwnStream::AlertHistory.matcher()?];
         let mut runs = self.export.stores.logs.select(self.selection(Signal::Line, range, history));
         let mut count = 0;
@@ -231,7 +233,8 @@ impl Collector {
         let _lease = memory.lease(ids.len() as u64 * TRACE_ID_BYTES)?;
         let predicates = vec![Predicate::Keys(ids.iter().copied().collect())];
         let selection = Selection { predicates, ..self.selection(Signal::Span, extent, Vec::new()) };
-        let (mut runs, mut count) = (self.export.stores.traces.select(selection), 0);
+        let mut runs = self.export.stores.traces.select(selection);
+        let mut count = 0;
         while let Some(Run { stream, rows, .. }) = self.next_run(&mut runs).await? {
             let rows = rows.into_plain();
             count += rows.len() as u64;
@@ -258,7 +261,8 @@ impl Collector {
         // The first part finds the streams that have a trace id as a label. The second searches the lines of
         // all other streams.
         let parts = [(with_id, Vec::new()), (Vec::new(), vec![Predicate::Record(Arc::new(filter))])];
-        let (mut copied, mut count) = (self.selectors(Signal::Line)?, 0);
+        let mut copied = self.selectors(Signal::Line)?;
+        let mut count = 0;
         for (mut matchers, predicates) in parts {
             // The server's own streams quote trace ids, but are no part of a trace.
             matchers.push(OwnStream::matcher_of_others()?);

@@ -115,8 +115,10 @@ impl IncidentFile {
     /// # Errors
     /// [`base::ErrorKind::Corrupt`].
     pub fn decode_parts(bytes: &Bytes) -> Result<Self> {
-        let (mut file, mut manifest) = (Self::default(), None);
-        let (mut rest, mut text_bytes_left) = (&bytes[..], TEXT_BYTES_MAX);
+        let mut file = Self::default();
+        let mut manifest = None;
+        let mut rest = &bytes[..];
+        let mut text_bytes_left = TEXT_BYTES_MAX;
         for _ in 0..PARTS_MAX {
             let Some((kind, after)) = rest.split_first() else { break };
             rest = after;
@@ -171,7 +173,9 @@ pub(crate) fn check_size(bytes: u64) -> Result<()> {
 /// Rejects a JSON document with too many values. It estimates their number without parsing, by counting the
 /// commas and opening brackets outside strings.
 fn check_values(name: &str, json: &[u8]) -> Result<()> {
-    let (mut count, mut is_in_string, mut is_escaped) = (0, false, false);
+    let mut count = 0;
+    let mut is_in_string = false;
+    let mut is_escaped = false;
     for byte in json {
         match byte {
             _ if is_escaped => is_escaped = false,

@@ -43,7 +43,8 @@ pub fn add_absolute_link(alert: &mut AlertMessage, rule_link: &str, window_ms: i
 
 /// Builds the pin for `alert`. It covers the alert's services, the data that its rule reads, and the data that its links open.
 pub fn pin_of(alert: &AlertMessage, rule_link: &str, window_ms: i64) -> Pin {
-    let (fired_ms, labels) = (alert.starts_ns / MS_NS, &alert.texts.labels);
+    let fired_ms = alert.starts_ns / MS_NS;
+    let labels = &alert.texts.labels;
     let mut subjects = Subjects::default();
     subjects.places.extend(alert.failure.iter().flat_map(ServiceFailure::services));
     let name = name_labels().find_map(|label| Some(name_in_label(label, labels.get(label)?)));

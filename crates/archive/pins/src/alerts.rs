@@ -46,9 +46,12 @@ impl PinningSink {
     pub fn start(service: Arc<PinService>, ambiguous: Ambiguous, next: Arc<dyn AlertSink>) -> Self {
         let (queue, waiting) = mpsc::channel(QUEUE_LENGTH);
         let sink = Self { service: service.clone(), ambiguous, queue, handled: Arc::default(), next };
-        let (waiting, handled) = (Arc::new(tokio::sync::Mutex::new(waiting)), sink.handled.clone());
+        let waiting = Arc::new(tokio::sync::Mutex::new(waiting));
+        let handled = sink.handled.clone();
         base::task::spawn_restarting("alert_pins", move || {
-            let (service, waiting, handled) = (service.clone(), waiting.clone(), handled.clone());
+            let service = service.clone();
+            let waiting = waiting.clone();
+            let handled = handled.clone();
             async move {
                 let mut waiting = waiting.lock().await;
                 while let Some((tenant, pin)) = waiting.recv().await {
@@ -136,7 +139,8 @@ fn merge(pin: &mut Pin, other: Pin) {
 /// that alert's pin instead. A repetition changes nothing, so another ruler can take over at any time.
 pub async fn add_for_alert(service: &PinService, tenant: &Tenant, mut pin: Pin) -> Result<()> {
     let selectors = service.select_services(tenant, &mut pin).await?;
-    let (pins, limits) = (service.list(tenant).await?, service.quotas.limits(tenant));
+    let pins = service.list(tenant).await?;
+    let limits = service.quotas.limits(tenant);
     let of_rule = Vec::from_iter(
         pins.iter()
             .map(|other| &**other)

@@ -116,9 +116,12 @@ fn covers_query(values: &dyn DeletedValues, query: &str) -> bool {
 /// compares it with, or with an empty label if there is none. For example, `{app="web"} |= "bob"` gives
 /// `("app", "web")` and `("", "bob")`.
 fn strings_of(query: &str) -> Vec<(&str, Cow<'_, str>)> {
-    let (mut strings, mut rest) = (Vec::new(), query);
+    let mut strings = Vec::new();
+    let mut rest = query;
     while let Some(start) = rest.find(['"', '\'', '`']) {
-        let (before, quote, body) = (&rest[..start], char::from(rest.as_bytes()[start]), &rest[start + 1..]);
+        let before = &rest[..start];
+        let quote = char::from(rest.as_bytes()[start]);
+        let body = &rest[start + 1..];
         let mut is_escaped = false;
         let ends = |c: char| {
             let is_end = c == quote && !is_escaped;

@@ -151,7 +151,9 @@ impl Pin {
             self.expires_ms = latest_ms;
         }
         let time = |ms: i64| rfc3339(ms.saturating_mul(MS_NS));
-        let (start, age, count) = (time(self.start_ms), limits.max_pin_age, self.subjects.count());
+        let start = time(self.start_ms);
+        let age = limits.max_pin_age;
+        let count = self.subjects.count();
         let problem = if limits.max_pinned_size_bytes.0 == 0 {
             "pins are disabled; set max_pinned_size_bytes for this tenant".to_owned()
         } else if self.start_ms > self.end_ms {
@@ -161,7 +163,8 @@ impl Pin {
                 "the range starts at {start}, but max_pin_age is {age}; pin newer data, or raise the limit"
             )
         } else if self.expires_ms <= now_ms || self.expires_ms > latest_ms {
-            let (expiry, latest) = (time(self.expires_ms), time(latest_ms));
+            let expiry = time(self.expires_ms);
+            let latest = time(latest_ms);
             format!(
                 "the expiry is {expiry}; it must be between now and {latest}, because max_pin_age is {age}"
             )

@@ -46,7 +46,9 @@ fn compile_up_to(pin: &Pin, selections_max: usize) -> Result<PerSignal<PinnedRow
     let predicates = add_traces(pin, &mut selectors)?;
     let streams = selectors.into_iter().map(|(signal, matchers)| (signal, matchers, None));
     let traces = predicates.into_iter().map(|(signal, one)| (signal, Vec::new(), Some(one)));
-    let (mut rows, mut count, hash) = (PerSignal::<PinnedRows>::default(), 0, pin.fingerprint());
+    let mut rows = PerSignal::<PinnedRows>::default();
+    let mut count = 0;
+    let hash = pin.fingerprint();
     for (signal, matchers, predicate) in streams.chain(traces) {
         let lead_ns = if signal.has_series() { SAMPLES_LEAD_NS } else { 0 };
         let start_ns = pin.start_ms.saturating_mul(MS_NS).saturating_sub(lead_ns);

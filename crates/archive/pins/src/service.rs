@@ -47,7 +47,8 @@ impl PinService {
     /// [`ErrorKind::Unavailable`], [`ErrorKind::Corrupt`].
     pub fn list<'a>(&'a self, tenant: &'a Tenant) -> BoxFuture<'a, Result<Vec<Arc<Pin>>>> {
         Box::pin(async move {
-            let (pins, now_ms) = (self.store.read(tenant).await?, self.now_ms());
+            let pins = self.store.read(tenant).await?;
+            let now_ms = self.now_ms();
             Ok(pins.into_iter().rev().filter(|pin| pin.expires_ms > now_ms).collect())
         })
     }
@@ -219,7 +220,8 @@ impl PinService {
     /// Maintains the pins of one tenant. Sends no request unless a pin has changed, has expired or must be
     /// measured.
     async fn maintain_tenant(&self, tenant: &Tenant, version: u64) -> Result<()> {
-        let (now_ms, confirmed_ms) = (self.now_ms(), self.confirmed_ms());
+        let now_ms = self.now_ms();
+        let confirmed_ms = self.confirmed_ms();
         let (_, mut pins) = self.store.read_listed(tenant, version).await?;
         if pins.iter().any(|pin| pin.expires_ms <= confirmed_ms) {
             // Every change removes the expired pins, even a change without edits.

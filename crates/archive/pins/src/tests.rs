@@ -33,7 +33,9 @@ struct Setup {
 
 impl Setup {
     fn new(max_bytes: u64) -> Self {
-        let (data, bucket, registry) = (MemoryStore::new(), Bucket::memory(), Registry::default());
+        let data = MemoryStore::new();
+        let bucket = Bucket::memory();
+        let registry = Registry::default();
         let limits = Limits { max_pinned_size_bytes: ByteSize(max_bytes), ..Limits::default() };
         let clock = Clock::manual(NOW_MS * MS_NS);
         let service = PinService {
@@ -50,7 +52,8 @@ impl Setup {
 
     /// Adds a line of the shop in a stream that two selectors of the service match.
     async fn push(&self, pod: &str, bytes: usize) {
-        let (mut batch, body) = (BatchBuilder::new(Tenant::single(), Signal::Line, 0), vec![b'x'; bytes]);
+        let mut batch = BatchBuilder::new(Tenant::single(), Signal::Line, 0);
+        let body = vec![b'x'; bytes];
         let row = RowRef { ts_ns: self.service.clock.now_ns(), body: &body, metadata: LabelsRef::EMPTY };
         batch.add_rows(
             Labels::from_pairs([("app", "shop"), ("service_name", "shop"), ("pod", pod)]).as_ref(),
@@ -112,8 +115,8 @@ fn keeps(pin: &Pin, signal: Signal, labels: &[(&str, &str)], body: &str) -> bool
 
 #[test]
 fn a_pin_keeps_the_streams_that_its_subjects_read() {
-    let (name, failed) =
-        ("resource.service.name", r#"{ status = error && resource.service.name = "a" } | rate()"#);
+    let name = "resource.service.name";
+    let failed = r#"{ status = error && resource.service.name = "a" } | rate()"#;
     for (subjects, signal, label, kept, other) in [
         (json!({"services": ["a.b", "c"]}), Signal::Line, "service_name", "a.b", "axb"),
         (json!({"services": ["a"]}), Signal::Sample, "job", "prod/a", "prod/ab"),
@@ -147,12 +150,14 @@ fn a_pin_keeps_the_series_from_which_info_takes_labels() {
 
 #[test]
 fn a_pinned_trace_keeps_its_lines_in_each_spelling_of_the_id() {
-    let (upper, short) = (TRACE.to_uppercase(), "af7651916cd43dd");
+    let upper = TRACE.to_uppercase();
+    let short = "af7651916cd43dd";
     let others = (1..99).map(|number| format!("0aB{number:012x}"));
     let pin = pin(json!({"traceIds": Vec::from_iter(others.chain([TRACE, short].map(str::to_owned)))}));
     let pinned = compile(&pin).unwrap();
     for id in [TRACE, &upper, short, &format!("0{short}"), "0aB000000000001", "4bf92f3577b34da6"] {
-        let (named, none) = (Labels::from_pairs([("trace_id", id)]), LabelsRef::EMPTY);
+        let named = Labels::from_pairs([("trace_id", id)]);
+        let none = LabelsRef::EMPTY;
         for (labels, metadata, body) in
             [(none, none, id), (none, named.as_ref(), ""), (named.as_ref(), none, "")]
         {
@@ -176,7 +181,9 @@ async fn the_size_does_not_confirm_a_guess_of_a_hidden_value() {
 
 #[tokio::test]
 async fn stored_pins_hold_until_they_expire_even_if_new_ones_are_disabled() {
-    let (setup, tenant, golden) = (Setup::new(0), Tenant::single(), include_str!("golden/pins.json"));
+    let setup = Setup::new(0);
+    let tenant = Tenant::single();
+    let golden = include_str!("golden/pins.json");
     assert!(setup.add(shop()).await.unwrap_err().message().contains("max_pinned_size_bytes"));
     let documents = Documents::open(&setup.bucket, StateKind::Pins);
     documents.update(tenant.as_str(), |_| Ok(Edit::Replace(golden.into(), ()))).await.unwrap();
@@ -246,7 +253,8 @@ async fn the_minutes_after_an_alert_are_kept_if_they_fit_into_half_of_the_budget
 
 #[tokio::test]
 async fn flapping_and_lasting_alerts_make_few_pins() {
-    let (flapping, lasting) = (Setup::new(1000), Setup::new(1000));
+    let flapping = Setup::new(1000);
+    let lasting = Setup::new(1000);
     for step in 0..30 {
         assert_eq!(flapping.fire("shop", flapping.service.clock.now_ns()).await.is_ok(), step < 12, "{step}");
         lasting.fire("shop", NOW_MS * MS_NS).await.unwrap();

@@ -138,7 +138,9 @@ impl ByteBudget {
 
 impl Inner {
     fn exceeded(&self, used: i64, more: i64) -> Error {
-        let (name, limit, Refusal { kind, advice }) = (self.name, self.limit_bytes, self.refusal);
+        let name = self.name;
+        let limit = self.limit_bytes;
+        let Refusal { kind, advice } = self.refusal;
         let separator = if advice.is_empty() { "" } else { "; " };
         let text = format!(
             "{name} memory limit exceeded: {used} bytes in use, {more} more requested, limit {limit} \

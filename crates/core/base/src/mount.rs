@@ -50,7 +50,8 @@ fn ask<T: Send + 'static>(
     }
     asked.insert(path.to_owned(), Instant::now() + timeout);
     drop(asked);
-    let ((sender, answer), own_path) = (mpsc::channel(), path.to_owned());
+    let (sender, answer) = mpsc::channel();
+    let own_path = path.to_owned();
     let thread = crate::task::spawn_job_thread("statvfs", move || {
         let result = query(&own_path);
         release(&own_path);

@@ -116,7 +116,8 @@ impl Shares {
     }
 
     fn check_reserve(&self, holder: Holder, count: u32, wanted: u64, limit: u64) -> Result<(), UsedBy> {
-        let (large, held) = (limit / LARGE_PART, self.held(holder.name));
+        let large = limit / LARGE_PART;
+        let held = self.held(holder.name);
         let reserve = RESERVE_PARTS * large;
         if held >= large.max(1) {
             return Err(UsedBy::Holder(held));

@@ -176,7 +176,8 @@ pub fn go_duration_text(ns: i64) -> String {
     let abs = ns.unsigned_abs();
     // Formats `value / unit` as a decimal without trailing zeros. `unit` is a power of ten.
     let fraction = |value: u64, unit: u64| -> String {
-        let (whole, part) = (value / unit, value % unit);
+        let whole = value / unit;
+        let part = value % unit;
         if part == 0 {
             return whole.to_string();
         }
@@ -189,7 +190,8 @@ pub fn go_duration_text(ns: i64) -> String {
         1_000..1_000_000 => format!("{sign}{}µs", fraction(abs, 1_000)),
         1_000_000..1_000_000_000 => format!("{sign}{}ms", fraction(abs, 1_000_000)),
         _ => {
-            let (minutes, rest) = (abs / MINUTE_NS as u64, abs % MINUTE_NS as u64);
+            let minutes = abs / MINUTE_NS as u64;
+            let rest = abs % MINUTE_NS as u64;
             let seconds = fraction(rest, SECOND_NS as u64);
             match (minutes / 60, minutes % 60) {
                 (0, 0) => format!("{sign}{seconds}s"),

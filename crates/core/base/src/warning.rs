@@ -32,7 +32,8 @@ impl Warnings {
     /// Records whether `warning` is active for `subject`, such as a signal or a tenant. The warning lasts while it is active for any
     /// subject.
     pub fn set(&self, warning: &'static Warning, subject: &str, holds: bool) {
-        let (mut all, key) = (self.lasting.lock(), (warning, subject.to_owned()));
+        let mut all = self.lasting.lock();
+        let key = (warning, subject.to_owned());
         if holds {
             all.insert(key);
         } else {

@@ -216,8 +216,8 @@ impl Keys {
 
     fn note(&self, verdict: Verdict) {
         self.0.is_taken.set(true);
-        let (finding, mut noted) =
-            (Finding { path: self.0.path.clone(), verdict }, self.0.noted.borrow_mut());
+        let finding = Finding { path: self.0.path.clone(), verdict };
+        let mut noted = self.0.noted.borrow_mut();
         if !noted.contains(&finding) {
             noted.push(finding);
         }

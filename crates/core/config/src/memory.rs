@@ -60,7 +60,8 @@ impl MemoryPlan {
     pub(crate) fn new(config: &Config, detected_bytes: u64) -> Self {
         let or_default = |bytes: u64, default_bytes: u64| if bytes == 0 { default_bytes } else { bytes };
         let available_bytes = or_default(config.trefoil.memory_limit.0, detected_bytes);
-        let (quarter, settings) = (available_bytes / 4, &config.trefoil);
+        let quarter = available_bytes / 4;
+        let settings = &config.trefoil;
         let head_bytes = or_default(settings.head_memory.0, quarter.min(HEAD_BYTES_MAX));
         let cache_bytes = (available_bytes / 16).min(CACHE_BYTES_MAX);
         // An unknown target stops the start elsewhere.

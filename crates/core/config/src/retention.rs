@@ -120,7 +120,8 @@ impl FromStr for RetentionLimit {
         if text == FOREVER {
             return Ok(Self::default());
         }
-        let (mut age, mut size) = (None, None);
+        let mut age = None;
+        let mut size = None;
         for part in text.split(SEPARATOR).map(str::trim) {
             match (part.parse::<Period>(), size_of(part)) {
                 (Ok(period), _) if !period.is_zero() && period < AGE_MIN => {

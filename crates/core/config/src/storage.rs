@@ -30,7 +30,8 @@ impl StorageConfig {
         if bucket.is_empty() || bucket.contains([':', '@']) || rest.contains('?') {
             return None;
         }
-        let (mut store, bucket) = (Self::default(), bucket.to_owned());
+        let mut store = Self::default();
+        let bucket = bucket.to_owned();
         prefix.clone_into(&mut store.object_store.storage_prefix);
         match scheme {
             "s3" => {

@@ -188,7 +188,8 @@ impl Value {
             4 => Self::Double(f64::from_bits(varint::take_i64(input)? as u64)),
             5 => Self::Bytes(varint::take_bytes(input)?.to_vec()),
             6 => {
-                let (count, depth) = (take_count(input)?, inner()?);
+                let count = take_count(input)?;
+                let depth = inner()?;
                 Self::Array((0..count).map(|_| Self::take(input, depth)).collect::<Option<_>>()?)
             }
             7 => Self::Map(take_attributes(input, inner()?)?),

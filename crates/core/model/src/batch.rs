@@ -80,7 +80,8 @@ impl Batch {
                 return Err(corrupt(&format!("version {other} is not known; this program reads 1 to 3")));
             }
         }
-        let (mut summaries, mut row_count) = (Vec::new(), 0u64);
+        let mut summaries = Vec::new();
+        let mut row_count = 0u64;
         while !rest.is_empty() {
             let stream = BatchStream::take(&mut rest, StreamSummary::default())
                 .ok_or_else(|| corrupt("cut stream"))?;
@@ -89,7 +90,8 @@ impl Batch {
             row_count += stream.row_count;
         }
         let summaries = summaries.into();
-        let (is_backfill, leaders) = (false, 1);
+        let is_backfill = false;
+        let leaders = 1;
         Ok(Self {
             tenant,
             signal,
@@ -228,7 +230,8 @@ impl Batch {
         if let Some(compressed) = &self.compressed {
             return Ok(compressed.clone());
         }
-        let (bytes, header_len) = (self.bytes.clone(), self.header_len);
+        let bytes = self.bytes.clone();
+        let header_len = self.header_len;
         let compress = move || {
             compressed::compress(&bytes[..header_len], &bytes[header_len..], compression).unwrap_or(bytes)
         };
@@ -255,7 +258,8 @@ impl Batch {
     #[must_use]
     pub fn without_streams(&self, positions: &[usize]) -> Self {
         let mut out = self.bytes[..self.header_len].to_vec();
-        let (mut summaries, mut row_count) = (Vec::new(), 0);
+        let mut summaries = Vec::new();
+        let mut row_count = 0;
         for (at, stream) in self.streams().enumerate() {
             if positions.binary_search(&at).is_err() {
                 out.extend_from_slice(stream.bytes());

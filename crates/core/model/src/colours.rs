@@ -21,7 +21,8 @@ pub fn remove_from_json(text: &[u8]) -> Cow<'_, [u8]> {
 
 /// Removes each `introducer` with the numbers and the letter that follow it.
 fn remove_sequences<'t>(text: &'t [u8], introducer: &[u8]) -> Cow<'t, [u8]> {
-    let (mut plain, mut from) = (Vec::new(), 0);
+    let mut plain = Vec::new();
+    let mut from = 0;
     for start in memmem::find_iter(text, introducer) {
         let rest = &text[start + introducer.len()..];
         let numbers = rest.iter().take_while(|byte| matches!(byte, b'0'..=b'?')).count();

@@ -80,7 +80,8 @@ pub trait Deletion: Send + Sync {
 
     /// Applies the deletion to a stream that need not match. Returns the remaining rows, or `None` if all remain.
     fn apply(&self, labels: LabelsRef<'_>, rows: &RowColumns) -> Option<RowColumns> {
-        let (first_ns, last_ns) = (rows.ts_ns.first()?, rows.ts_ns.last()?);
+        let first_ns = rows.ts_ns.first()?;
+        let last_ns = rows.ts_ns.last()?;
         let concerns_rows = self.range().overlaps(*first_ns, *last_ns) && self.matches(labels);
         if concerns_rows { self.remaining(labels, rows) } else { None }
     }

@@ -81,7 +81,8 @@ impl KeySet {
     pub fn positions_in(&self, list: &[BodyKey]) -> Vec<u32> {
         // The bitmap test and the hash lookup are separate loops. The first has no branches, so the CPU can
         // overlap the memory loads of many keys.
-        let (mut positions, mut marked) = (Vec::new(), [0u32; MARKED_TOGETHER]);
+        let mut positions = Vec::new();
+        let mut marked = [0u32; MARKED_TOGETHER];
         for (start, keys) in (0u32..).step_by(MARKED_TOGETHER).zip(list.chunks(MARKED_TOGETHER)) {
             let mut count = 0;
             for (position, key) in (start..).zip(keys) {

@@ -22,7 +22,8 @@ pub fn from_str<T: DeserializeOwned>(json: &str) -> serde_json::Result<T> {
 /// Replaces each escaped lone surrogate in `json`, such as `\ud800`, with the escape for U+FFFD, which has
 /// the same length. This is for callers whose result borrows from the text.
 pub fn replace_lone(json: &str) -> Cow<'_, str> {
-    let (mut replaced, mut at) = (Cow::Borrowed(json), 0);
+    let mut replaced = Cow::Borrowed(json);
+    let mut at = 0;
     while let Some(distance) = json.as_bytes().get(at..).and_then(|rest| memchr::memchr(b'\\', rest)) {
         at += distance;
         let end = at + REPLACEMENT.len();

@@ -154,7 +154,8 @@ impl<'a> LabelsRef<'a> {
 
     /// Total length of names and values. Limits and statistics count metadata by this number.
     pub fn pair_bytes(self) -> u64 {
-        let (mut rest, mut sum) = (self.0, 0);
+        let mut rest = self.0;
+        let mut sum = 0;
         while let Some(text) = varint::take_bytes(&mut rest) {
             sum += text.len() as u64;
         }

@@ -99,7 +99,8 @@ impl Matcher {
     pub fn covering<'a>(streams: impl Iterator<Item = LabelsRef<'a>>) -> Result<Vec<Self>> {
         /// Maximum total size of the values in one matcher. A label that exceeds it gets no matcher.
         const BYTES_MAX: usize = 64 << 10;
-        let (mut labels, mut stream_count) = (BTreeMap::<&str, (usize, BTreeSet<&str>)>::new(), 0);
+        let mut labels = BTreeMap::<&str, (usize, BTreeSet<&str>)>::new();
+        let mut stream_count = 0;
         for stream in streams {
             stream_count += 1;
             for (name, value) in stream.iter() {

@@ -129,7 +129,8 @@ impl StreamRows {
             self.duplicates += 1;
             return;
         }
-        let (body, metadata) = (Bytes::copy_from_slice(row.body), row.metadata.to_owned());
+        let body = Bytes::copy_from_slice(row.body);
+        let metadata = row.metadata.to_owned();
         self.rows.insert(to, Row { ts_ns: row.ts_ns, body, metadata });
     }
 

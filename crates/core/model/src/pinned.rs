@@ -83,9 +83,11 @@ impl PinnedRows {
         let run_end_ns = run.max_ns.saturating_add(1);
         // Sums the length of the union of the ranges within the run. `counted_until_ns` keeps overlapping
         // ranges from counting twice.
-        let (mut counted_until_ns, mut pinned_ns) = (run.min_ns, 0u64);
+        let mut counted_until_ns = run.min_ns;
+        let mut pinned_ns = 0u64;
         for range in ranges {
-            let (start_ns, end_ns) = (range.start_ns.max(counted_until_ns), range.end_ns.min(run_end_ns));
+            let start_ns = range.start_ns.max(counted_until_ns);
+            let end_ns = range.end_ns.min(run_end_ns);
             if start_ns < end_ns {
                 pinned_ns += end_ns.abs_diff(start_ns);
                 counted_until_ns = end_ns;
@@ -134,7 +136,8 @@ impl Deletion for UnpinnedDeletion {
         let is_pinned: Vec<bool> =
             rows.rows().map(|row| selections.iter().any(|one| one.matches_row(&row))).collect();
         let mut parts: Vec<RowColumns> = Vec::new();
-        let (mut start, mut is_changed) = (0, false);
+        let mut start = 0;
+        let mut is_changed = false;
         for stretch in is_pinned.chunk_by(|a, b| a == b) {
             let part = rows.slice(start..start + stretch.len());
             start += stretch.len();

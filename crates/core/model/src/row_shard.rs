@@ -21,7 +21,8 @@ pub struct RowShard {
 impl RowShard {
     /// Returns a deletion of the rows outside the shard of `selection`; `None` if it reads all shards.
     pub fn excluded_rows(selection: &Selection) -> Option<Arc<dyn Deletion>> {
-        let (shard, signal) = (selection.shard?, selection.signal);
+        let shard = selection.shard?;
+        let signal = selection.signal;
         Some(Arc::new(OtherShards { shard, signal, tenant: selection.tenant.clone() }))
     }
 

@@ -158,7 +158,8 @@ impl ReducedBodies {
         match self {
             Self::Texts { bytes, ends } => (bytes, ends),
             Self::Numbers(bodies) => {
-                let (mut bytes, mut ends) = (Vec::new(), Vec::with_capacity(bodies.numbers.len()));
+                let mut bytes = Vec::new();
+                let mut ends = Vec::with_capacity(bodies.numbers.len());
                 for at in 0..bodies.numbers.len() {
                     bytes.extend_from_slice(&bodies.text(at));
                     ends.push(bytes.len() as u32);
@@ -248,7 +249,8 @@ impl ReducedRows {
         let mut ts_ns = Vec::with_capacity(count);
         let mut contents = shares_contents.then(|| Vec::with_capacity(count));
         let mut counts = has_counts.then(|| Vec::with_capacity(count));
-        let (mut bodies, mut metadata) = (TextsBuilder::default(), TextsBuilder::default());
+        let mut bodies = TextsBuilder::default();
+        let mut metadata = TextsBuilder::default();
         for rows in inputs {
             ts_ns.extend_from_slice(rows.ts_ns);
             let first = bodies.len() as u32;

@@ -89,7 +89,8 @@ pub trait Select: Send + Sync {
     /// Returns the values of the label `name` in the streams that match `query`, sorted, with the same exception as
     /// [`Select::label_names`].
     fn label_values(&self, query: StreamQuery, name: &str) -> BoxFuture<'_, Result<Vec<String>>> {
-        let (streams, name) = (self.streams(query), name.to_owned());
+        let streams = self.streams(query);
+        let name = name.to_owned();
         Box::pin(async move {
             let streams = streams.await?;
             Ok(sorted(streams.iter().filter_map(|stats| stats.stream.labels.get(&name))))
@@ -381,7 +382,8 @@ pub const LATE_NS_MIN: i64 = 2 * base::unit::SECOND_NS;
 impl StreamQuery {
     /// All streams of `signal` with rows in `range`. The read fails if some may be missing.
     pub fn new(tenant: Tenant, signal: Signal, range: TimeRange, budget: ByteBudget) -> Self {
-        let (matchers, completeness) = (Vec::new(), Completeness::REQUIRED);
+        let matchers = Vec::new();
+        let completeness = Completeness::REQUIRED;
         Self { tenant, signal, range, matchers, completeness, budget, arrived_within_ns: None }
     }
 }

@@ -299,11 +299,13 @@ impl Span {
     pub fn decode_body(start_ns: i64, body: &[u8]) -> Option<Self> {
         let mut rest = body;
         let trace_id = take_id(&mut rest)?;
-        let (span_id, parent_id) = (take_id(&mut rest)?, take_id(&mut rest)?);
+        let span_id = take_id(&mut rest)?;
+        let parent_id = take_id(&mut rest)?;
         let duration_ns = unzigzag(varint::take(&mut rest)?);
         let ([kind, status], tail) = rest.split_first_chunk()?;
         rest = tail;
-        let (name, status_message) = (take_text(&mut rest)?, take_text(&mut rest)?);
+        let name = take_text(&mut rest)?;
+        let status_message = take_text(&mut rest)?;
         let details =
             if rest.is_empty() { SpanDetails::default() } else { SpanDetails::take(start_ns, &mut rest)? };
         rest.is_empty().then_some(Self {

@@ -57,7 +57,8 @@ impl TimeRange {
 
     /// The times that lie in both ranges; `None` if there are none.
     pub fn intersection(self, other: Self) -> Option<Self> {
-        let (start_ns, end_ns) = (self.start_ns.max(other.start_ns), self.end_ns.min(other.end_ns));
+        let start_ns = self.start_ns.max(other.start_ns);
+        let end_ns = self.end_ns.min(other.end_ns);
         (start_ns < end_ns).then(|| Self::new(start_ns, end_ns))
     }
 }

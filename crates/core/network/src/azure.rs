@@ -192,7 +192,8 @@ impl AzureIdentity {
         if !client_id.is_empty() {
             parameters.push(("client_id", client_id));
         }
-        let (endpoint, secret) = (variable("IDENTITY_ENDPOINT"), variable("IDENTITY_HEADER"));
+        let endpoint = variable("IDENTITY_ENDPOINT");
+        let secret = variable("IDENTITY_HEADER");
         let request = if endpoint.is_empty() {
             self.client.get(METADATA_URL).query(&[("api-version", "2018-02-01")]).header("metadata", "true")
         } else {

@@ -84,7 +84,8 @@ impl ServerCertificate {
 
     /// Whether the certificate is valid for `host`.
     pub fn is_for(&self, host: &str) -> bool {
-        let (parsed, name) = (ParsedCertificate::try_from(&self.0), ServerName::try_from(host));
+        let parsed = ParsedCertificate::try_from(&self.0);
+        let name = ServerName::try_from(host);
         parsed.is_ok_and(|parsed| name.is_ok_and(|name| verify_server_name(&parsed, &name).is_ok()))
     }
 }

@@ -186,7 +186,8 @@ impl Connector {
             builder = builder.redirect(Policy::none());
         }
         if purpose.host.is_some() || self.firewall.is_active() {
-            let (name, host) = (self.options.tls_config.server_name.clone(), purpose.host.clone());
+            let name = self.options.tls_config.server_name.clone();
+            let host = purpose.host.clone();
             builder = builder.dns_resolver(Resolver { name, host, firewall: self.firewall.clone() });
         }
         let client = builder.build().map_err(invalid("cannot create an HTTP client"))?;
@@ -262,7 +263,8 @@ fn proxies(options: &ClientOptions, direct_host: Option<&str>) -> Result<Vec<Pro
         return Ok(Vec::new());
     }
     let for_scheme = |scheme: &'static str| {
-        let (proxies, direct_host) = (proxies.clone(), direct_host.map(str::to_lowercase));
+        let proxies = proxies.clone();
+        let direct_host = direct_host.map(str::to_lowercase);
         Proxy::custom(move |url| {
             let applies = url.scheme() == scheme && url.host_str() != direct_host.as_deref();
             proxies.of(url).filter(|_| applies).cloned()
@@ -302,7 +304,8 @@ struct Resolver {
 impl Resolve for Resolver {
     fn resolve(&self, name: Name) -> Resolving {
         let named = self.host.as_deref().filter(|_| name.as_str().eq_ignore_ascii_case(&self.name));
-        let (host, firewall) = (named.unwrap_or(name.as_str()).to_owned(), self.firewall.clone());
+        let host = named.unwrap_or(name.as_str()).to_owned();
+        let firewall = self.firewall.clone();
         Box::pin(async move { Ok(Box::new(firewall.resolve(&host).await?.into_iter()) as Addrs) })
     }
 }

@@ -195,7 +195,8 @@ async fn ask(server: SocketAddr, name: &str, kind: RecordKind) -> Result<Vec<Rec
     };
     // An ID that can be guessed would make it easy to forge answers.
     let id = rand::random();
-    let (over_udp, over_tcp) = (query(id, name, kind, true)?, query(id, name, kind, false)?);
+    let over_udp = query(id, name, kind, true)?;
+    let over_tcp = query(id, name, kind, false)?;
     let exchange = async {
         let answer = ask_udp(server, &over_udp).await?;
         if needs_tcp(&answer) { ask_tcp(server, &over_tcp).await } else { Ok(answer) }

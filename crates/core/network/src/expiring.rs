@@ -106,7 +106,8 @@ pub fn answer(request: reqwest::RequestBuilder) -> BoxFuture<'static, Result<Str
 /// Like [`answer`], for a request that was sent already.
 pub fn answer_text(response: reqwest::Response) -> BoxFuture<'static, Result<String>> {
     Box::pin(async move {
-        let (status, url) = (response.status(), response.url().clone());
+        let status = response.status();
+        let url = response.url().clone();
         let text = read_body(response, ANSWER_BYTES_MAX).await?;
         let text = String::from_utf8_lossy(&text).into_owned();
         if status.is_success() {

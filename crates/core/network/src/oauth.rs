@@ -78,7 +78,8 @@ impl TokenSource {
         let request = || self.connector.request(Method::POST, &config.token_url);
         let failed = |text: String| Error::unavailable(format!("cannot get a token of OAuth 2.0: {text}"));
         // RFC 6749, section 2.3.1 requires the client ID and the secret to be form-encoded.
-        let (id, escaped_secret) = (escaped(&config.client_id), escaped(&secret));
+        let id = escaped(&config.client_id);
+        let escaped_secret = escaped(&secret);
         let unsent = |error: Error| Error::new(error.kind(), failed(error.to_string()).message());
         let first = request()?.basic_auth(id, Some(escaped_secret)).form(&form);
         let mut response = self.connector.send(first).await.map_err(unsent)?;

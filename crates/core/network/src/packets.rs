@@ -20,7 +20,8 @@ pub async fn receive_packets<F>(socket: &UdpSocket, handle: impl Fn(Bytes) -> F)
 where
     F: Future<Output = ()> + Send + 'static,
 {
-    let (slots, mut buffer) = (Arc::new(Semaphore::new(CONCURRENT_MAX)), vec![0; PACKET_BYTES_MAX]);
+    let slots = Arc::new(Semaphore::new(CONCURRENT_MAX));
+    let mut buffer = vec![0; PACKET_BYTES_MAX];
     // The semaphore is never closed.
     while let Ok(slot) = slots.clone().acquire_owned().await {
         let length = socket.recv(&mut buffer).await?;

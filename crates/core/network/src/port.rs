@@ -54,7 +54,8 @@ impl PortTls {
         }
         let files = [&config.cert_file, &config.key_file, &config.client_ca_file];
         let current = Renewal::new(files, || load(section, config, protocols))?;
-        let (config, current) = (Arc::new(config.clone()), Arc::new(current));
+        let config = Arc::new(config.clone());
+        let current = Arc::new(current);
         Ok(Some(Self { section, config, protocols, current, last_warning: Arc::default() }))
     }
 

@@ -89,7 +89,8 @@ impl Proxies {
             _ => return None,
         };
         let Some(exceptions) = &self.exceptions else { return Some(proxy) };
-        let (host, port) = (url.host_str()?, url.port_or_known_default()?.to_string());
+        let host = url.host_str()?;
+        let port = url.port_or_known_default()?.to_string();
         let address = parse_address(host.trim_matches(['[', ']']));
         let is_local = host == "localhost" || address.is_some_and(|address| address.is_loopback());
         let mut at_port = exceptions.iter().filter(|entry| entry.port.is_empty() || entry.port == port);

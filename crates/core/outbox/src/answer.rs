@@ -72,7 +72,8 @@ impl Answer {
                 let status = StatusCode::MISDIRECTED_REQUEST.as_u16();
                 return Self { status, headers: HeaderMap::new(), body: text.into_bytes() };
             }
-            let (status, headers) = (response.status().as_u16(), std::mem::take(response.headers_mut()));
+            let status = response.status().as_u16();
+            let headers = std::mem::take(response.headers_mut());
             let mut body = Vec::new();
             while body.len() < BODY_BYTES_MAX
                 && let Ok(Some(part)) = response.chunk().await

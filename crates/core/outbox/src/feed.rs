@@ -76,7 +76,8 @@ impl<T: Send + 'static> Feed<T> {
         decode: fn(Bytes) -> Result<T>,
         weigh: fn(&T) -> u64,
     ) -> Self {
-        let (server, position) = (server.to_owned(), reader.position());
+        let server = server.to_owned();
+        let position = reader.position();
         let source = Source { queue: queue.clone(), server: server.clone(), reader, decode };
         Self { queue, server, source: Arc::new(Mutex::new(source)), end, position, weigh }
     }
@@ -85,7 +86,9 @@ impl<T: Send + 'static> Feed<T> {
     /// `portion.enough`, once `portion.wait` has passed since its first record, or after a read error. Errors
     /// are logged, and retried while the batch is empty.
     pub async fn next(&mut self, portion: Portion) -> Vec<T> {
-        let (mut records, mut weight, mut due) = (Vec::new(), 0, None);
+        let mut records = Vec::new();
+        let mut weight = 0;
+        let mut due = None;
         loop {
             let end = *self.end.borrow_and_update();
             let (read, result) = self.read(portion.max.saturating_sub(weight).max(1), end).await;
@@ -134,9 +137,12 @@ impl<T: Send + 'static> Feed<T> {
 
     /// Reads the available records until their weight reaches `max`.
     async fn read(&mut self, max: u64, end: Position) -> (Vec<T>, Result<()>) {
-        let (source, weigh) = (self.source.clone(), self.weigh);
+        let source = self.source.clone();
+        let weigh = self.weigh;
         let read = base::task::spawn_blocking_job("outbox_read", move || {
-            let (mut source, mut records, mut weight) = (source.lock(), Vec::new(), 0);
+            let mut source = source.lock();
+            let mut records = Vec::new();
+            let mut weight = 0;
             let result = loop {
                 match source.next_record(end) {
                     Ok(Some(record)) => {

@@ -98,7 +98,8 @@ impl Servers {
     /// Replaces the servers as [`Queue::set_servers`] describes. Returns the removed servers with their
     /// positions, and whether `names` has a new server to take their place.
     fn replace(&mut self, names: &[String], end: Position) -> (Positions, bool) {
-        let (mut gone, mut has_servers) = (Positions::new(), false);
+        let mut gone = Positions::new();
+        let mut has_servers = false;
         for (name, at) in &self.positions {
             if !self.is_removed(name) {
                 has_servers = true;
@@ -253,7 +254,8 @@ impl Queue {
 
     fn change_servers(&self, names: &[String], has_grace: bool) {
         {
-            let (end, sizes) = (self.end(), self.segment_sizes());
+            let end = self.end();
+            let sizes = self.segment_sizes();
             let mut guard = self.0.servers.lock();
             let servers = &mut *guard;
             let (gone, has_successor) = servers.replace(names, end);

@@ -79,7 +79,8 @@ impl Database {
 
     /// Whether both descriptions can refer to the same database. An empty host or port matches any other.
     fn may_be(&self, other: &Self) -> bool {
-        let ((host, port), (other_host, other_port)) = (self.address(), other.address());
+        let (host, port) = self.address();
+        let (other_host, other_port) = other.address();
         let fits = |a: &str, b: &str| a == b || a.is_empty() || b.is_empty();
         self.product() == other.product() && fits(host, other_host) && fits(port, other_port)
     }
@@ -118,7 +119,8 @@ pub struct DatabaseNames(BTreeMap<Database, String>);
 impl DatabaseNames {
     /// Assigns names to `databases`. `logging` lists the services that send logs, and `callers` lists those that call one of the databases.
     pub fn new(databases: BTreeSet<Database>, logging: &BTreeSet<&str>, callers: &BTreeSet<&str>) -> Self {
-        let (mut by_product, mut by_host) = (BTreeMap::<_, Vec<_>>::new(), BTreeMap::<_, Vec<_>>::new());
+        let mut by_product = BTreeMap::<_, Vec<_>>::new();
+        let mut by_host = BTreeMap::<_, Vec<_>>::new();
         for database in databases.iter().filter(|one| !one.host.is_empty()) {
             by_product.entry(database.product()).or_default().push(database);
             by_host.entry(database.address().0).or_default().push(database);

@@ -162,7 +162,8 @@ impl ObjectKind {
         let changes = ("object_change_rate", limits.object_change_rate);
         let reports = ("object_report_rate", limits.object_report_rate);
         let previews = ("object_preview_rate", limits.object_preview_rate);
-        let (small, large) = (Limit::fixed(256 << 10), Limit::fixed(2 << 20));
+        let small = Limit::fixed(256 << 10);
+        let large = Limit::fixed(2 << 20);
         let config = limit!(limits.alertmanager_max_config_size_bytes, bytes);
         let (count, mut request_bytes, rate) = match self {
             Self::RuleGroup => (

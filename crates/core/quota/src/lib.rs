@@ -124,7 +124,8 @@ impl Quotas {
         if per_second <= 0.0 {
             return Ok(());
         }
-        let (now_ns, burst) = (self.0.clock.now_ns(), (per_second * BURST_SECONDS).max(1.0));
+        let now_ns = self.0.clock.now_ns();
+        let burst = (per_second * BURST_SECONDS).max(1.0);
         let mut rates = self.0.rates.lock();
         let key = (tenant.clone(), kind, action);
         if rates.len() >= BUCKETS_MAX && !rates.contains_key(&key) {

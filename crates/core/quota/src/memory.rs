@@ -57,7 +57,8 @@ impl Ledger {
 
     /// Checks that `tenant` may use `more` additional bytes for objects of `kind`.
     fn check_growth(&self, tenant: &Tenant, kind: ObjectKind, more: u64) -> Result<()> {
-        let (all, things) = (self.limit_bytes, kind.plural());
+        let all = self.limit_bytes;
+        let things = kind.plural();
         let of_kind = self.bytes_of(tenant, kind).saturating_add(more);
         let of_tenant =
             self.tenants.get(tenant).map_or(0, |usage| usage.iter().sum::<u64>()).saturating_add(more);
@@ -95,7 +96,8 @@ impl Ledger {
         let old = usage[kind as usize];
         let new = old - before + after;
         usage[kind as usize] = new;
-        let (reserve, share) = (self.limit_bytes / 16, self.limit_bytes / 2);
+        let reserve = self.limit_bytes / 16;
+        let share = self.limit_bytes / 2;
         // Only the first sixteenth of the limit that a tenant uses for a kind counts towards that kind's
         // reserve.
         self.reserved[kind as usize] = self.reserved[kind as usize] - old.min(reserve) + new.min(reserve);

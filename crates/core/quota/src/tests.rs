@@ -11,7 +11,8 @@ fn with_memory(bytes: u64) -> Quotas {
 
 #[test]
 fn a_tenant_with_too_many_alerts_can_still_create_silences_and_others_find_room() {
-    let (quotas, shop) = (with_memory(6400), tenant("shop"));
+    let quotas = with_memory(6400);
+    let shop = tenant("shop");
     let mut alerts = quotas.charge(&shop, ObjectKind::Alert);
     alerts.resize(3200).unwrap();
     let refused = alerts.grow(1).unwrap_err();
@@ -33,7 +34,8 @@ fn a_tenant_with_too_many_alerts_can_still_create_silences_and_others_find_room(
 
 #[test]
 fn stored_objects_load_beyond_the_limit_and_can_only_shrink() {
-    let (quotas, shop) = (with_memory(1000), tenant("shop"));
+    let quotas = with_memory(1000);
+    let shop = tenant("shop");
     let mut rules = quotas.charge(&shop, ObjectKind::RuleGroup);
     rules.set(5000);
     assert!(rules.grow(1).is_err());

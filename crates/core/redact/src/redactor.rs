@@ -121,7 +121,8 @@ impl Redactor {
         }
         // Replace each invalid byte by `?`, so that offsets stay the same and a secret can continue after invalid bytes.
         let masked = |chunk: Utf8Chunk<'_>| chunk.valid().to_owned() + &"?".repeat(chunk.invalid().len());
-        let (text, mut copied) = (bytes.utf8_chunks().map(masked).collect::<String>(), 0);
+        let text = bytes.utf8_chunks().map(masked).collect::<String>();
+        let mut copied = 0;
         for Edit { place, quote, .. } in replacement::edits(&text, self.secrets(&text)) {
             out.extend(&bytes[copied..place.start]);
             out.extend(format!("{quote}{}{quote}", self.replacement(&text[place.clone()])).as_bytes());
@@ -211,7 +212,8 @@ impl Redactor {
         if signal.has_floats() && rows.metadata.is_empty() {
             return Ok(rows);
         }
-        let (mut builder, mut body) = (RowColumnsBuilder::default(), Vec::new());
+        let mut builder = RowColumnsBuilder::default();
+        let mut body = Vec::new();
         // The previous row's metadata and its redacted form, which is reused while the metadata repeats.
         let mut last = (LabelsRef::EMPTY, Labels::default());
         for row in rows.rows() {

@@ -23,7 +23,8 @@ pub fn replace<'a>(
     found: Vec<(&'a str, Range<usize>)>,
     mut replacement: impl FnMut(&str, &str) -> String,
 ) -> String {
-    let (mut replaced, mut copied) = (String::new(), 0);
+    let mut replaced = String::new();
+    let mut copied = 0;
     for Edit { rule, place, quote } in edits(line, found) {
         replaced.extend([&line[copied..place.start], quote, &replacement(rule, &line[place.clone()]), quote]);
         copied = place.end;

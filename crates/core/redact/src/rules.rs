@@ -114,7 +114,9 @@ impl Rules {
                 }
             }
         }
-        let (mut rules, mut keywords, mut owners) = (Vec::new(), Vec::new(), Vec::new());
+        let mut rules = Vec::new();
+        let mut keywords = Vec::new();
+        let mut owners = Vec::new();
         // Log lines have no file path, so rules with a `path` are skipped.
         let is_usable =
             |rule: &RuleText| rule.path.is_empty() && (!rule.regex.is_empty() || rule.id == FIELD_RULE);

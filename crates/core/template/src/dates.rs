@@ -169,7 +169,8 @@ fn go_syntax(time: &ZonedDateTime) -> String {
         "UTC" => "time.UTC".to_owned(),
         name => format!("time.Location({})", go::quote(name)),
     };
-    let (year, month_and_day) = (time.year(), format(time, "January, 2"));
+    let year = time.year();
+    let month_and_day = format(time, "January, 2");
     let clock =
         format!("{}, {}, {}, {}", time.hour(), time.minute(), time.second(), time.subsec_nanosecond());
     format!("time.Date({year}, time.{month_and_day}, {clock}, {zone})")
@@ -196,7 +197,8 @@ fn rounded(ns: i128, unit_ns: i128) -> i128 {
 
 /// Rounds or truncates a time, measured from Go's zero time, so that the time zone makes no difference.
 fn aligned_time<'a>(args: &[Value<'a>], align: Alignment) -> Value<'a> {
-    let (time, ns) = (time(args, 0), unix_ns(args, 0) - unix_ns_of(&zero_time()));
+    let time = time(args, 0);
+    let ns = unix_ns(args, 0) - unix_ns_of(&zero_time());
     let change_ns = align(ns, int(args, 1).into()) - ns;
     Value::Time(Rc::new(time.checked_add(SignedDuration::from_nanos(change_ns as i64)).unwrap_or(time)))
 }

@@ -104,7 +104,8 @@ impl<'t: 'a, 'c, 'a> Executor<'t, 'c, 'a> {
         let before = self.template.text.get(..pos).unwrap_or("");
         let line = before.matches('\n').count() + 1;
         let column = pos - before.rfind('\n').map_or(0, |at| at + 1);
-        let (file, name) = (&self.template.name, go::quote(self.name));
+        let file = &self.template.name;
+        let name = go::quote(self.name);
         Err(Interrupt::Error(format!(
             "template: {file}:{line}:{column}: executing {name} at <{node}>: {message}"
         )))

@@ -90,7 +90,10 @@ pub fn duration(seconds: f64) -> String {
     }
     let sign = if seconds < 0.0 { "-" } else { "" };
     let whole = seconds.abs() as i64;
-    let (days, hours, minutes, rest) = (whole / 86_400, whole / 3600 % 24, whole / 60 % 60, whole % 60);
+    let days = whole / 86_400;
+    let hours = whole / 3600 % 24;
+    let minutes = whole / 60 % 60;
+    let rest = whole % 60;
     match (days, hours, minutes) {
         (0, 0, 0) => format!("{sign}{}s", short(seconds.abs())),
         (0, 0, _) => format!("{sign}{minutes}m {rest}s"),

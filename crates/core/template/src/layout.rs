@@ -269,7 +269,8 @@ fn write_offset(out: &mut String, offset_s: i32, format: OffsetFormat) {
         out.push('Z');
         return;
     }
-    let (sign, abs) = (if offset_s < 0 { '-' } else { '+' }, offset_s.unsigned_abs());
+    let sign = if offset_s < 0 { '-' } else { '+' };
+    let abs = offset_s.unsigned_abs();
     let colon = if format.colons { ":" } else { "" };
     let _ = write!(out, "{sign}{:02}", abs / 3600);
     if format.minutes {

@@ -111,7 +111,8 @@ pub(super) fn tokens(input: &str) -> Vec<Token> {
             Ok(State::Text) => is_in_action = false,
             Ok(State::End) => return lexer.tokens,
             Err(error) => {
-                let (pos, line) = (lexer.start, lexer.start_line);
+                let pos = lexer.start;
+                let line = lexer.start_line;
                 lexer.tokens.push(Token { kind: Kind::Error, pos, line, text: error.to_string() });
                 return lexer.tokens;
             }

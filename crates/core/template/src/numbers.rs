@@ -167,12 +167,14 @@ impl Decimal {
     fn div(self, other: Self) -> Option<Self> {
         let exponent = -Self::DIVISION_PLACES;
         let shift = self.exponent - other.exponent - exponent;
-        let (mut numerator, mut denominator) = (self.digits, other.digits);
+        let mut numerator = self.digits;
+        let mut denominator = other.digits;
         match u32::try_from(shift) {
             Ok(shift) => numerator = numerator.checked_mul(10i128.checked_pow(shift)?)?,
             Err(_) => denominator = denominator.checked_mul(10i128.checked_pow(shift.unsigned_abs())?)?,
         }
-        let (quotient, rest) = (numerator.checked_div(denominator)?, numerator.checked_rem(denominator)?);
+        let quotient = numerator.checked_div(denominator)?;
+        let rest = numerator.checked_rem(denominator)?;
         let rounds_up = rest.checked_abs()?.checked_mul(2)? >= denominator.checked_abs()?;
         let rounding = if (numerator < 0) == (denominator < 0) { 1 } else { -1 };
         Some(Self { digits: if rounds_up { quotient + rounding } else { quotient }, exponent })

@@ -232,7 +232,9 @@ fn base64_decode(text: &str) -> String {
     let padded = padding > 0 && letters.len().is_multiple_of(4);
     let body = &letters[..letters.len() - if padded { padding } else { 0 }];
     let error = |at: usize| format!("illegal base64 data at input byte {at}");
-    let (mut bits, mut bit_count, mut out) = (0u32, 0, Vec::with_capacity(body.len()));
+    let mut bits = 0u32;
+    let mut bit_count = 0;
+    let mut out = Vec::with_capacity(body.len());
     for (at, letter) in body {
         let Some(value) = BASE64.iter().position(|known| known == letter) else { return error(*at) };
         bits = bits << 6 | value as u32;
@@ -285,7 +287,9 @@ pub fn regex_replace<'a>(
     expands_groups: bool,
 ) -> Result<Value<'a>> {
     let regex = context.regexes.get(regex)?;
-    let (mut out, mut from, mut expanded_bytes) = (Vec::new(), 0, 0);
+    let mut out = Vec::new();
+    let mut from = 0;
+    let mut expanded_bytes = 0;
     for captures in regex.captures_all(text.as_bytes()) {
         let Some(matched) = captures.get(0) else { continue };
         out.extend_from_slice(&text.as_bytes()[from..matched.start()]);

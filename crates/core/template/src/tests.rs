@@ -415,7 +415,8 @@ fn work_is_bounded() {
 #[test]
 fn a_budget_stops_long_and_slow_templates() {
     let template = Template::parse("t", "{{ range 1000 }}{{ print 1 }}{{ end }}", LOKI_FUNCTIONS).unwrap();
-    let (clock, now) = (Clock::manual(0), Instant::now());
+    let clock = Clock::manual(0);
+    let now = Instant::now();
     let later = now + std::time::Duration::from_secs(3600);
     for (output_bytes, deadline, expected) in [
         (1000, later, (Outcome::Complete, 1000)),
@@ -423,7 +424,8 @@ fn a_budget_stops_long_and_slow_templates() {
         (10, later, (Outcome::TooLong, 11)),
         (1000, now, (Outcome::TooSlow, 0)),
     ] {
-        let (mut regexes, mut out) = (Regexes::default(), String::new());
+        let mut regexes = Regexes::default();
+        let mut out = String::new();
         let context = Context { line: "", ts_ns: 0, clock: &clock, regexes: &mut regexes, host: None };
         let outcome =
             template.execute_within(Value::Nil, context, &mut out, Budget { output_bytes, deadline });

@@ -274,7 +274,8 @@ impl<'a> Value<'a> {
     /// # Errors
     /// The text of the error when it is too large.
     pub(super) fn check_size(&self) -> Result<usize> {
-        let (mut elements, mut text_bytes) = (0, 0);
+        let mut elements = 0;
+        let mut text_bytes = 0;
         if self.add_size(0, &mut elements, &mut text_bytes) {
             Ok(text_bytes)
         } else {

@@ -183,7 +183,8 @@ impl Queue {
             }
         }
         self.gather(&mut state, idle_since.map_or(Duration::ZERO, |since| since.elapsed()));
-        let (mut group, mut bytes) = (Vec::new(), 0);
+        let mut group = Vec::new();
+        let mut bytes = 0;
         while let Some(request) = state.requests.pop_front() {
             match request {
                 Request::Rotate(reply) if group.is_empty() => return WriterTask::Rotate(reply),

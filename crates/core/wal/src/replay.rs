@@ -184,7 +184,8 @@ fn truncate_torn_tail(directory: &Directory) -> Result<u64> {
         return Ok(0);
     }
     directory.truncate(segment, valid_end).map_err(|e| read_error(directory, segment, e))?;
-    let (path, bytes) = (directory.path().display(), length - valid_end);
+    let path = directory.path().display();
+    let bytes = length - valid_end;
     tracing::info!(segment, bytes, "truncated the torn tail of the newest segment in wal directory {path}");
     Ok(bytes)
 }

@@ -259,7 +259,8 @@ async fn files_that_an_earlier_release_has_reused_or_kept_are_cleaned() {
     wal.append(payload("kept")).await.unwrap();
     wal.close().await;
     let [old, newest] = segments(dir.path()).try_into().unwrap();
-    let (old_bytes, new_bytes) = (fs::read(&old).unwrap(), fs::read(&newest).unwrap());
+    let old_bytes = fs::read(&old).unwrap();
+    let new_bytes = fs::read(&newest).unwrap();
     fs::write(&newest, [&new_bytes[..], &old_bytes[new_bytes.len()..]].concat()).unwrap();
     let spare = old.with_extension("spare");
     fs::rename(&old, &spare).unwrap();
@@ -290,7 +291,8 @@ async fn the_setting_decides_whether_an_append_waits_for_a_sync_and_closing_alwa
     for (sync, syncs_before, syncs_after) in
         [(Sync::Always, 2.0, 2.0), (Sync::Off, 0.0, 1.0), (Sync::Interval(Duration::MAX), 0.0, 1.0)]
     {
-        let (dir, options) = (tempfile::tempdir().unwrap(), options(sync));
+        let dir = tempfile::tempdir().unwrap();
+        let options = options(sync);
         let registry = options.registry.clone();
         let (wal, _) = Wal::open(dir.path(), options).unwrap();
         for text in ["one", "three"] {
@@ -308,7 +310,8 @@ async fn the_setting_decides_whether_an_append_waits_for_a_sync_and_closing_alwa
 
 #[tokio::test]
 async fn a_failed_sync_keeps_records_that_were_acknowledged_before_it() {
-    let (dir, options) = (tempfile::tempdir().unwrap(), options(Sync::Off));
+    let dir = tempfile::tempdir().unwrap();
+    let options = options(Sync::Off);
     let (wal, _) = Wal::open(dir.path(), options.clone()).unwrap();
     let first = wal.append(payload("first")).await.unwrap();
     wal.0.faults.arm(Operation::Sync);
@@ -391,7 +394,8 @@ mod directory {
 
     #[test]
     fn old_segments_are_removed_and_the_newest_one_is_only_emptied() {
-        let (full, empty) = (SEGMENT_BYTES, HEADER_BYTES as u64);
+        let full = SEGMENT_BYTES;
+        let empty = HEADER_BYTES as u64;
         for (before, removed, left) in [
             (1, 0, vec![(1, full), (2, full), (3, full)]),
             (2, 1, vec![(2, full), (3, full)]),
@@ -485,7 +489,8 @@ mod replay {
         let mark = 0x0123_4567_89ab_cdef;
         let mut bytes = Header { segment, mark, version: 1 }.encode().to_vec();
         for sequence in 0..3 {
-            let (payload_checksum, length) = (payload_checksum(PAYLOAD), PAYLOAD.len() as u32);
+            let payload_checksum = payload_checksum(PAYLOAD);
+            let length = PAYLOAD.len() as u32;
             bytes.extend(RecordHeader { mark, sequence, payload_checksum, length }.encode());
             bytes.extend(PAYLOAD);
         }
@@ -509,7 +514,8 @@ mod replay {
         for (records, torn_bytes) in
             [(0, 0), (0, 5), (1, 0), (1, RECORD_HEADER_BYTES), (2, RECORD_BYTES - 1), (3, 0)]
         {
-            let (dir, valid_bytes) = (tempfile::tempdir().unwrap(), HEADER_BYTES + records * RECORD_BYTES);
+            let dir = tempfile::tempdir().unwrap();
+            let valid_bytes = HEADER_BYTES + records * RECORD_BYTES;
             let mut replay = open(dir.path(), &[&segment(1)[..valid_bytes + torn_bytes]]);
             assert_eq!((replay.torn_bytes(), positions(&mut replay).len()), (torn_bytes as u64, records));
             assert_eq!(replay.damage(), Damage::default());
@@ -519,7 +525,8 @@ mod replay {
 
     #[test]
     fn damage_before_the_last_record_is_skipped_and_summed_up() {
-        let (dir, mut newest) = (tempfile::tempdir().unwrap(), segment(2));
+        let dir = tempfile::tempdir().unwrap();
+        let mut newest = segment(2);
         newest[HEADER_BYTES + 2 * RECORD_BYTES - 1] ^= 1;
         let mut replay = open(dir.path(), &[&segment(1)[..SEGMENT_BYTES - 1], &newest]);
         assert_eq!(positions(&mut replay), ["1/0", "1/1", "2/0", "2/2"]);
@@ -604,7 +611,8 @@ mod queue {
 
     #[test]
     fn a_group_is_bounded_in_bytes_unless_it_has_one_record() {
-        let (queue, max) = (Queue::new(u32::MAX), 8usize << 20);
+        let queue = Queue::new(u32::MAX);
+        let max = 8usize << 20;
         let groups = [vec![max - 3, 1, 2], vec![1], vec![max + 1], vec![0]];
         groups.iter().flatten().for_each(|bytes| try_append(&queue, *bytes).unwrap().unwrap());
         for group in groups {
@@ -625,7 +633,8 @@ mod queue {
 
     #[test]
     fn no_caller_waits_for_a_writer_that_has_stopped() {
-        let (queue, (reply, mut queued)) = (Queue::new(1), oneshot::channel());
+        let queue = Queue::new(1);
+        let (reply, mut queued) = oneshot::channel();
         queue.append(Bytes::new(), 0, reply, None).now_or_never().unwrap().unwrap();
         let mut waiting = Box::pin(queue.append(Bytes::new(), 0, oneshot::channel().0, None));
         assert!(waiting.as_mut().now_or_never().is_none());

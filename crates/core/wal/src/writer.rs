@@ -248,7 +248,8 @@ impl Writer {
     }
 
     fn create_segment(&mut self) -> Result<ActiveSegment, WriteFailure> {
-        let (segment, mark) = (self.next_segment, rand::random());
+        let segment = self.next_segment;
+        let mark = rand::random();
         let header = Header { segment, mark, version: self.version };
         let file = self.directory.create(&header);
         let file = file.map_err(|e| self.failure("create a segment in", HEADER_BYTES as u64, &e))?;

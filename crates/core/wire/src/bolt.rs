@@ -20,13 +20,15 @@ pub type Pair<'b> = (&'b [u8], &'b [u8]);
 /// All keys and values in all buckets of a file; `None` if it is not a bbolt file, or is damaged.
 pub fn pairs(file: &[u8]) -> Option<Vec<Pair<'_>>> {
     let (page_bytes, root) = newest_root(file)?;
-    let (mut found, mut open) = (Vec::new(), vec![page(file, page_bytes, root)?]);
+    let mut found = Vec::new();
+    let mut open = vec![page(file, page_bytes, root)?];
     // Bound the traversal: a valid file visits each element once, but a damaged one could contain a cycle.
     let mut elements_left = file.len() / ELEMENT_BYTES;
     while let Some(page) = open.pop() {
         // A page header has the page number (8 bytes), flags (2), the number of elements (2) and the number
         // of overflow pages (4).
-        let (flags, count) = (u16_at(page, 8)?, usize::from(u16_at(page, 10)?));
+        let flags = u16_at(page, 8)?;
+        let count = usize::from(u16_at(page, 10)?);
         elements_left = elements_left.checked_sub(count)?;
         for at in 0..count {
             let start = PAGE_HEADER_BYTES + at * ELEMENT_BYTES;
@@ -43,8 +45,8 @@ pub fn pairs(file: &[u8]) -> Option<Vec<Pair<'_>>> {
                 [0, 4, 8, 12].map(|field| u32_at(page, start + field));
             let key = start.checked_add(offset? as usize)?;
             let value = key.checked_add(key_bytes? as usize)?;
-            let (key, value) =
-                (page.get(key..value)?, page.get(value..value.checked_add(value_bytes? as usize)?)?);
+            let key = page.get(key..value)?;
+            let value = page.get(value..value.checked_add(value_bytes? as usize)?)?;
             match (kind? & BUCKET != 0, u64_at(value, 0)) {
                 (false, _) => found.push((key, value)),
                 // A small bucket is stored inline in its value.

@@ -134,7 +134,8 @@ fn inflate(body: &[u8], is_zlib: bool, limit_bytes: u64) -> Result<Vec<u8>, Deco
         if out.capacity() == out.len() {
             out.reserve(GROWTH_BYTES);
         }
-        let (in_before, out_before) = (inflate.total_in(), out.len());
+        let in_before = inflate.total_in();
+        let out_before = out.len();
         let rest = body.get(in_before as usize..).unwrap_or(&[]);
         match inflate.decompress_vec(rest, &mut out, FlushDecompress::None) {
             Ok(Status::StreamEnd) if out.len() as u64 <= limit_bytes => return Ok(out),

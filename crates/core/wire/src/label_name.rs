@@ -79,7 +79,8 @@ pub fn put_escaped(out: &mut Vec<u8>, name: &[u8]) {
     out.truncate(start);
     let text = String::from_utf8_lossy(name);
     let is_usable = text.contains(|letter: char| letter.is_ascii_alphanumeric() || letter >= FIRST_ESCAPED);
-    let (mut words, mut follows_escape) = (String::new(), false);
+    let mut words = String::new();
+    let mut follows_escape = false;
     for letter in text.chars() {
         let is_escaped = letter >= FIRST_ESCAPED || !is_usable;
         if (is_escaped || follows_escape) && !words.is_empty() {

@@ -138,7 +138,8 @@ pub fn gzip(body: &[u8]) -> Vec<u8> {
 /// Encodes an `ExportLogsServiceResponse`, `ExportMetricsServiceResponse` or `ExportTraceServiceResponse`. Its
 /// `partial_success` tells how many rows were rejected, and the reason; if both are empty the response is empty, too.
 pub fn export_response(rejected: u64, reason: &[u8]) -> Vec<u8> {
-    let (mut out, mut partial_success) = (Vec::new(), Vec::new());
+    let mut out = Vec::new();
+    let mut partial_success = Vec::new();
     put_varint(&mut partial_success, 1, rejected);
     put_bytes(&mut partial_success, 2, reason);
     put_bytes(&mut out, 1, &partial_success);
@@ -154,7 +155,8 @@ pub fn rejected_rows(response: &[u8]) -> Option<(u64, String)> {
             partial_success = message;
         }
     }
-    let (mut rejected, mut reason) = (0, String::new());
+    let mut rejected = 0;
+    let mut reason = String::new();
     let mut fields = FieldReader::new(partial_success, "partial success");
     while let Ok(Some(field)) = fields.next_field() {
         match field {

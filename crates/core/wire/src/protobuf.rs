@@ -101,7 +101,8 @@ impl<'a> FieldReader<'a> {
 
     fn tag(&mut self) -> Result<(u32, u8), WireError> {
         let tag = self.varint()?;
-        let (number, wire_type) = ((tag >> 3) as u32, (tag & 7) as u8);
+        let number = (tag >> 3) as u32;
+        let wire_type = (tag & 7) as u8;
         if number == 0 || number > i32::MAX as u32 || tag >> 35 != 0 {
             let what = format!("illegal tag {} (wire type {wire_type})", number as i32);
             return Err(self.error(&what));
@@ -215,7 +216,9 @@ impl<'a> FieldValue<'a> {
 /// # Errors
 /// [`base::ErrorKind::Invalid`] when the message is truncated or not protobuf.
 pub fn split(message: &[u8], bytes_max: usize) -> Result<Vec<&[u8]>, WireError> {
-    let (mut parts, mut start, mut end) = (Vec::new(), 0, 0);
+    let mut parts = Vec::new();
+    let mut start = 0;
+    let mut end = 0;
     let mut fields = FieldReader::new(message, "message");
     while fields.next_field()?.is_some() {
         let next = message.len() - fields.rest.len();
@@ -234,7 +237,8 @@ pub fn split(message: &[u8], bytes_max: usize) -> Result<Vec<&[u8]>, WireError> 
 /// # Errors
 /// [`base::ErrorKind::Invalid`] when the message is truncated or not protobuf.
 pub fn with_bytes(message: &[u8], number: u32, bytes: &[u8]) -> Result<Vec<u8>, WireError> {
-    let (mut out, mut start) = (Vec::with_capacity(message.len() + bytes.len() + 4), 0);
+    let mut out = Vec::with_capacity(message.len() + bytes.len() + 4);
+    let mut start = 0;
     let mut fields = FieldReader::new(message, "message");
     while let Some((own, _)) = fields.next_field()? {
         let end = message.len() - fields.rest.len();
@@ -279,7 +283,8 @@ pub fn put_message(out: &mut Vec<u8>, number: u32, put: impl FnOnce(&mut Vec<u8>
     // Encode the length at the end of `out`, which also grows `out`. Then shift the message to make room for
     // the length in front of it, and drop the one byte that is left over.
     varint::put(out, length as u64);
-    let (mut prefix, size) = ([0; 10], out.len() - start - length);
+    let mut prefix = [0; 10];
+    let size = out.len() - start - length;
     prefix[..size].copy_from_slice(&out[start + length..]);
     out.copy_within(start..start + length, start - 1 + size);
     out[start - 1..start - 1 + size].copy_from_slice(&prefix[..size]);

@@ -167,7 +167,8 @@ fn json_spans(
     body: &[u8],
     mut read: impl FnMut(&mut Reader<'_>) -> Result<ZipkinSpan, WireError>,
 ) -> Result<DecodedTraces, WireError> {
-    let (mut reader, mut spans) = (Reader::new(body), SpanCollector::default());
+    let mut reader = Reader::new(body);
+    let mut spans = SpanCollector::default();
     while reader.next_element()? {
         let (origin, builder) = read(&mut reader)?.into_parts();
         spans.add(&Arc::new(origin.resource), origin.scope, builder, &reader.budget)?;

@@ -119,7 +119,8 @@ impl TenantAgents {
     /// Stores a report in place of the agent's previous one. If the tenant is at its limit on agents or on
     /// memory, silent agents are evicted until the report fits.
     fn add(&mut self, quotas: &Quotas, tenant: &Tenant, received: ReceivedReport) -> Result<()> {
-        let (name, now_ms) = (Arc::<str>::from(received.report.name.as_str()), received.received_ms);
+        let name = Arc::<str>::from(received.report.name.as_str());
+        let now_ms = received.received_ms;
         if !self.by_name.contains_key(&name) {
             let limits = quotas.limits(tenant);
             let limit = limit!(limits.max_agents_count);
@@ -186,7 +187,8 @@ impl AgentRegistry {
 
     /// The agents of all tenants, sorted by tenant and name.
     pub fn saved(&self, now_ms: i64) -> Vec<SavedAgent> {
-        let (mut state, mut all) = (self.state.lock(), Vec::new());
+        let mut state = self.state.lock();
+        let mut all = Vec::new();
         state.sweep(now_ms);
         for (tenant, agents) in BTreeMap::from_iter(&state.tenants) {
             all.extend(agents.by_name.values().map(|one| SavedAgent {
@@ -229,7 +231,8 @@ impl AgentRegistry {
 
     /// The agents of `tenants`.
     pub fn list(&self, tenants: &[Tenant], now_ms: i64) -> AgentSnapshot {
-        let (mut state, mut list) = (self.state.lock(), AgentSnapshot::default());
+        let mut state = self.state.lock();
+        let mut list = AgentSnapshot::default();
         state.sweep(now_ms);
         for agents in tenants.iter().filter_map(|tenant| state.tenants.get(tenant)) {
             list.reports.extend(agents.by_name.values().filter(|one| !one.is_forgotten(now_ms)).cloned());
@@ -262,7 +265,8 @@ mod tests {
 
     #[test]
     fn silent_agents_are_marked_and_forgotten() {
-        let (quotas, tenant) = (Quotas::default(), Tenant::single());
+        let quotas = Quotas::default();
+        let tenant = Tenant::single();
         let registry = AgentRegistry::new(quotas.clone());
         registry.add(&tenant, report("a"), 0).unwrap();
         registry.add(&tenant, report("b"), 9000).unwrap();
@@ -290,7 +294,8 @@ mod tests {
     #[test]
     fn large_reports_are_limited_by_memory() {
         let quotas = Quotas::new(Limits::default().fixed(), 50_000, Clock::System, Default::default());
-        let (registry, tenant) = (AgentRegistry::new(quotas.clone()), Tenant::single());
+        let registry = AgentRegistry::new(quotas.clone());
+        let tenant = Tenant::single();
         let large = |name| AgentReport { errors: vec!["x".repeat(10_000)], ..report(name) };
         for name in ["a", "b", "a", "b"] {
             registry.add(&tenant, large(name), 0).unwrap();

@@ -203,7 +203,8 @@ impl DetailRequests {
     }
 
     fn state(&self, tenant: &Tenant) -> Arc<TenantState> {
-        let (now_ms, mut tenants) = (self.now_ms(), self.tenants.lock());
+        let now_ms = self.now_ms();
+        let mut tenants = self.tenants.lock();
         if !tenants.contains_key(tenant) {
             tenants.retain(|_, (used_ms, _)| now_ms - *used_ms < OPEN_MS);
         }
@@ -266,7 +267,8 @@ impl DetailRequests {
         (start_ms, end_ms): (i64, i64),
         origin: DetailOrigin,
     ) -> Result<DetailRequest> {
-        let (selector, created_ms) = (selector.to_owned(), self.now_ms());
+        let selector = selector.to_owned();
+        let created_ms = self.now_ms();
         let selector = compile_in_turn(tenant, move || canonical(&selector)).await?;
         if selector.len() > SELECTOR_BYTES_MAX {
             let length = selector.len();

@@ -83,7 +83,8 @@ impl TargetRegistry {
     pub fn add(&self, tenant: &Tenant, report: TargetReport, json_bytes: usize, now_ms: i64) -> Result<()> {
         let TargetReport { agent, instance, interval_ms, list } = report;
         let entries = list.pools.len() + list.targets.len() + list.rejected.len() + list.warnings.len();
-        let (mut state, key) = (self.state.lock(), (agent, instance));
+        let mut state = self.state.lock();
+        let key = (agent, instance);
         state.sweep(now_ms);
         let own = state.tenants.entry(tenant.clone()).or_default();
         // Without a current report, the tenant may have just moved to this node, so its agents get one interval to report.
@@ -166,7 +167,8 @@ mod tests {
     #[test]
     fn lists_say_which_targets_are_missing_and_memory_returns() {
         let quotas = Quotas::new(Limits::default().fixed(), 50_000, Clock::System, Default::default());
-        let (registry, tenant) = (TargetRegistry::new(quotas.clone(), 0), Tenant::single());
+        let registry = TargetRegistry::new(quotas.clone(), 0);
+        let tenant = Tenant::single();
         let add = |agent: &str| {
             let list = TargetList { targets: vec![Arc::default()], ..TargetList::default() };
             let report =
@@ -174,7 +176,8 @@ mod tests {
             registry.add(&tenant, report, 20_000, 0).is_ok()
         };
         assert_eq!(["a", "a", "b"].map(add), [true, true, false]);
-        let (other, nothing) = (Tenant::new("other").unwrap(), [Arc::new(TargetList::default())]);
+        let other = Tenant::new("other").unwrap();
+        let nothing = [Arc::new(TargetList::default())];
         assert!(registry.lists(&other, 0)[0].warnings[0].contains("only just begun"));
         assert!(registry.lists(&tenant, 9999)[1].warnings[1].contains("only just begun"));
         assert_eq!(registry.lists(&tenant, 10_000)[1].warnings.len(), 1);

@@ -74,7 +74,8 @@ pub struct RowContext<'a> {
 impl CompiledRule {
     pub fn new(position: usize, rule: &IngestRule, key: &HashKey) -> Result<Self> {
         rule.check()?;
-        let (signal, selector) = (rule.parse_signal()?, rule.parse_selector()?);
+        let signal = rule.parse_signal()?;
+        let selector = rule.parse_selector()?;
         let rewrite = |key: Option<&[u8]>| {
             Rewriter::new(signal, &rule.fields, &rule.values, &rule.patterns, key).map(Action::Rewrite)
         };
@@ -198,7 +199,8 @@ impl CompiledRule {
     }
 
     fn relabel(&self, steps: &[Relabeling], tenant: &Tenant, labels: LabelsRef<'_>) -> Option<Labels> {
-        let (mut builder, mut bytes) = (LabelsBuilder::from(labels), Vec::new());
+        let mut builder = LabelsBuilder::from(labels);
+        let mut bytes = Vec::new();
         builder.set(TENANT_LABEL, tenant.as_str());
         // Apply one step at a time, so that the size of the labels can be checked before each step.
         for step in steps.chunks(1) {

@@ -271,7 +271,8 @@ impl<'a> Evaluation<'a> {
             return Ok(false);
         }
         let common_labels = rule.change_labels(self.batch.tenant(), labels, self.renamings);
-        let (labels, weights) = (labels.to_owned(), self.weights.clone());
+        let labels = labels.to_owned();
+        let weights = self.weights.clone();
         let context = RowContext { labels: &labels, kept_rate: progress.kept_rate, weights: &weights };
         let rate = if let Action::Sample(rate) = rule.action { Some(rate) } else { None };
         // Rows that get other labels or another sampling probability leave the stream. `staying` collects the
@@ -327,7 +328,8 @@ impl<'a> Evaluation<'a> {
 
     /// Queues the rows that have left their stream for the remaining rules.
     fn add_moved(&mut self, moved: IndexMap<Labels, (RowColumnsBuilder, PushedLines)>, progress: Progress) {
-        let (mut batch, mut all_lines) = (builder_like(self.batch), Vec::new());
+        let mut batch = builder_like(self.batch);
+        let mut all_lines = Vec::new();
         for (labels, (rows, lines)) in moved {
             batch.add_rows(labels.as_ref(), rows.build().rows());
             all_lines.extend(lines);

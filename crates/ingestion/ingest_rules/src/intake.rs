@@ -192,7 +192,8 @@ impl AdmittedAppend {
     /// # Errors
     /// The errors of [`Append::append`].
     pub async fn append(&self, admitted: &AdmittedBatch) -> Result<Ack> {
-        let (batch, arrival) = (admitted.batch().clone(), admitted.arrival);
+        let batch = admitted.batch().clone();
+        let arrival = admitted.arrival;
         if batch.is_empty() {
             return Ok(Ack::default());
         }

@@ -55,7 +55,8 @@ impl Plan {
         renamings: &[Renaming<'_>],
         has_exemplars: bool,
     ) -> Self {
-        let (mut plan, mut may_read_rows) = (Self::default(), false);
+        let mut plan = Self::default();
+        let mut may_read_rows = false;
         for (index, rule) in rules.iter().enumerate().skip(first) {
             let current = plan.labels.as_ref().map_or(labels, Labels::as_ref);
             // Rules never apply to the audit log, and a preview must reflect that.

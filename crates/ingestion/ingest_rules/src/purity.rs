@@ -125,7 +125,8 @@ fn check_words(code: &str, functions: &[(&str, &str)]) -> Result<()> {
 
 /// The characters of `code`, with spaces in place of quoted texts.
 fn without_literals(code: &str) -> impl Iterator<Item = char> {
-    let (mut quote, mut is_escaped) = (None, false);
+    let mut quote = None;
+    let mut is_escaped = false;
     code.chars().map(move |c| {
         match quote {
             None if !"\"`'".contains(c) => return c,

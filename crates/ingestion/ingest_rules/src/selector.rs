@@ -89,7 +89,8 @@ impl Selector {
         match &self.rows {
             None => vec![true; stream.row_count as usize],
             Some(RowFilter::Lines(pipeline)) => {
-                let (pipeline, mut scratch) = (pipeline.for_stream(&labels.to_owned()), Scratch::default());
+                let pipeline = pipeline.for_stream(&labels.to_owned());
+                let mut scratch = Scratch::default();
                 stream.rows().map(|row| pipeline.line(&mut scratch, row).is_some()).collect()
             }
             Some(RowFilter::Spans(filter)) => filter.matches(labels, &RowColumns::from_rows(stream.rows())),

@@ -103,7 +103,8 @@ impl LineSpacer {
             space_in_request(&mut lines);
         }
         for line in lines.iter_mut().filter(|line| line.may_recur) {
-            let (claim, is_coarse) = (Claim { place: line.place, line: line.id }, is_coarse(line.sent_ns));
+            let claim = Claim { place: line.place, line: line.id };
+            let is_coarse = is_coarse(line.sent_ns);
             if is_coarse && self.shared.is_some() {
                 claims.push(claim);
             } else {
@@ -124,7 +125,9 @@ impl LineSpacer {
 
     /// Returns all lines of `batch` if `takes_all` is set, and otherwise only the `changed` ones.
     fn lines(&self, batch: &Batch, changed: &[ChangedLine], takes_all: bool) -> Vec<Line> {
-        let (mut lines, mut changed, mut first) = (Vec::new(), changed.iter().peekable(), 0);
+        let mut lines = Vec::new();
+        let mut changed = changed.iter().peekable();
+        let mut first = 0;
         for stream in batch.streams() {
             let hasher = self.for_stream(batch, stream.labels);
             for (at, row) in (first..).zip(stream.rows()) {
@@ -132,7 +135,8 @@ impl LineSpacer {
                 if takes_all || pushed.is_some() {
                     let content = hasher.content(row);
                     let id = mix(mix(content, row.ts_ns as u64), pushed.unwrap_or(0));
-                    let (stream, place) = (stream.fingerprint(), (content, row.ts_ns));
+                    let stream = stream.fingerprint();
+                    let place = (content, row.ts_ns);
                     lines.push(Line {
                         at,
                         stream,
@@ -201,7 +205,8 @@ fn identify_repeats(lines: &mut [Line], repeats: Repeats) {
 /// Gives the identical `lines` of one request distinct timestamps. To preserve the order, a line never gets
 /// an earlier timestamp than a preceding line that was sent with the same stream and time.
 fn space_in_request(lines: &mut [Line]) {
-    let (mut table, mut latest_ns) = (Table::default(), HashMap::<(u64, i64), i64>::default());
+    let mut table = Table::default();
+    let mut latest_ns = HashMap::<(u64, i64), i64>::default();
     for line in lines {
         let latest_ns = latest_ns.entry((line.stream, line.sent_ns)).or_insert(line.sent_ns);
         line.place.1 = table.grant(Claim { place: (line.place.0, *latest_ns), line: line.id });

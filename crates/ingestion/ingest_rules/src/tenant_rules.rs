@@ -190,7 +190,8 @@ impl TenantRules {
 
 impl Compilation {
     fn has_sources(&self, limits: &Arc<Limits>, stored: Option<&[IngestRule]>) -> bool {
-        let (old, new) = (self.stored.as_deref().unwrap_or_default(), stored.unwrap_or_default());
+        let old = self.stored.as_deref().unwrap_or_default();
+        let new = stored.unwrap_or_default();
         (Arc::ptr_eq(&self.limits, limits) || rule_settings(&self.limits) == rule_settings(limits))
             && (std::ptr::eq(old, new) || old == new)
     }

@@ -60,7 +60,8 @@ fn batch(signal: Signal, rows: &[(&str, &str, &str)]) -> Batch {
 
 /// The sorted rows of a batch, after a round trip through its encoding.
 fn rows(batch: &Batch) -> Vec<String> {
-    let (decoded, mut rows) = (Batch::decode(batch.bytes().clone()).unwrap(), Vec::new());
+    let decoded = Batch::decode(batch.bytes().clone()).unwrap();
+    let mut rows = Vec::new();
     assert_eq!(decoded.row_count(), batch.row_count());
     assert!(decoded.label_checks().eq(batch.label_checks()));
     for stream in decoded.streams() {
@@ -138,7 +139,8 @@ fn a_value_has_one_hash_in_all_signals_and_another_for_each_tenant() {
     const HASH: &str = "5401084da7a2ba73";
     let rule = ["action: hash, fields: [user]"];
     let lines = |user: &str, number: &str| {
-        let (stream, pair) = (format!("user={user} service_name={user}"), format!("user={user}"));
+        let stream = format!("user={user} service_name={user}");
+        let pair = format!("user={user}");
         let json = format!(r#"{{"user":"{user}","a":{{"user":{number}}}}}"#);
         batch(Signal::Line, &[(&stream, &json, &pair), (&stream, &format!("{pair} a=b user=\"{user}\""), "")])
     };
@@ -281,7 +283,8 @@ fn results_beyond_a_limit_are_rejected_with_the_name_of_the_rule() {
 
 #[test]
 fn functions_that_multiply_a_text_stop_at_the_budget() {
-    let (long, numbers) = ("k".repeat(30_000), ["1"; 1000].join(","));
+    let long = "k".repeat(30_000);
+    let numbers = ["1"; 1000].join(",");
     let list = format!(r#"{{"{long}":[{numbers}]}}"#);
     let map = serde_json::Value::from_iter((0..1000).map(|at| (at.to_string(), "v"))).to_string();
     let xml = format!(r#"{{"xml":"{}{}"}}"#, "<b>".repeat(100), "</b>".repeat(100));
@@ -392,8 +395,9 @@ impl StoredRules for Store {
 
 #[tokio::test]
 async fn stored_rules_follow_those_of_the_limits_and_fail_closed() {
-    let (store, registry, tenant) =
-        (Arc::new(Store(Mutex::new(None))), Registry::default(), Tenant::single());
+    let store = Arc::new(Store(Mutex::new(None)));
+    let registry = Registry::default();
+    let tenant = Tenant::single();
     let all = TenantRules::new(HashKey::default(), Some(store.clone()), registry.clone());
     let set = |texts: &[&str]| *store.0.lock() = Some(rules(Signal::Sample, texts).unwrap().into());
     let limits = Arc::new(Limits { drop_labels: vec!["k8s.pod-id".to_owned()], ..Limits::default() });
@@ -427,7 +431,8 @@ async fn stored_rules_follow_those_of_the_limits_and_fail_closed() {
 async fn a_change_of_the_rules_ends_only_the_series_that_it_replaces_or_drops() {
     let store = Arc::new(Store(Mutex::new(None)));
     let all = TenantRules::new(HashKey::default(), Some(store.clone()), Registry::default());
-    let (tenant, limits) = (Tenant::single(), Arc::new(Limits::default()));
+    let tenant = Tenant::single();
+    let limits = Arc::new(Limits::default());
     let open = async || Intake::open(&all, &tenant, Signal::Sample, &limits).await.unwrap();
     let set = |texts: &[&str]| *store.0.lock() = Some(rules(Signal::Sample, texts).unwrap().into());
     set(&[]);
@@ -492,10 +497,13 @@ proptest! {
         let texts: Vec<&str> = texts.iter().map(String::as_str).collect();
         let streams = ["__name__=m a=1 b=1", "__name__=m a=1 b=2", "__name__=m a=2 b=1 c=1", "__name__=m b=3"];
         let input: Vec<_> = picks.iter().map(|(s, b, m)| (streams[*s], ["a=1", "a=2", "c=3"][*b], ["", "c=1"][*m])).collect();
-        let (limits, mut counts) = (Limits::default(), Vec::new());
+        let limits = Limits::default();
+        let mut counts = Vec::new();
         let mut singles: Vec<Batch> = input.chunks(1).map(|row| batch(signal, row)).collect();
         for text in texts.chunks(1) {
-            let (set, mut dropped, mut changed) = (compile(signal, text).unwrap(), 0, 0);
+            let set = compile(signal, text).unwrap();
+            let mut dropped = 0;
+            let mut changed = 0;
             for single in &mut singles {
                 let new = set.apply(single, &limits).unwrap().batch;
                 dropped += single.row_count() - new.row_count();
@@ -525,7 +533,8 @@ fn series_that_a_rule_merges_are_reported_once() {
         (["__name__=up", "__name__=hits user=a", "__name__=up"], false),
     ] {
         let before = batch(Signal::Sample, &series.map(|labels| (labels, "12345678", "")));
-        let (after, watch) = (apply(&rule, &before).batch, crate::collisions::CollisionWatch::default());
+        let after = apply(&rule, &before).batch;
+        let watch = crate::collisions::CollisionWatch::default();
         assert_eq!(watch.find(&before, &after), collides.then(|| labels("__name__=hits")), "{series:?}");
         assert_eq!(watch.find(&before, &after), None);
     }

@@ -189,7 +189,8 @@ impl<'m> DocumentsBuilder<'m> {
         metadata.extend(record.as_deref().map(|record| (Cow::Borrowed(RECORD), record)));
         let stream = self.stream(&fields);
         let Documents { streams, bytes, pair_lens, memory_bytes, item_count, .. } = &mut self.documents;
-        let (start, first_pair) = (bytes.len(), pair_lens.len());
+        let start = bytes.len();
+        let first_pair = pair_lens.len();
         for (name, value) in &metadata {
             bytes.extend_from_slice(name.as_bytes());
             bytes.extend_from_slice(value);

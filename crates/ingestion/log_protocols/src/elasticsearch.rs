@@ -44,7 +44,8 @@ impl Action {
     /// Reads a line such as `{"create": {"_index": "logs"}}`. Like Elasticsearch 8, it reads only the first member, and tolerates
     /// further members, a missing last brace and text after the object.
     fn parse(line: &[u8], default_index: &str) -> Option<Self> {
-        let (mut first, mut counts_attempts) = (None, false);
+        let mut first = None;
+        let mut counts_attempts = false;
         let _ = json::members(line, &mut |name, value| match first {
             None => first = Some((name, value)),
             Some(_) => counts_attempts |= *name == *b"attempts",
@@ -128,7 +129,8 @@ pub fn decode_bulk(
     default_index: &str,
     documents: &mut DocumentsBuilder<'_>,
 ) -> Result<Vec<Action>, WireError> {
-    let (mut lines, mut actions) = (json::lines(body).peekable(), Vec::new());
+    let mut lines = json::lines(body).peekable();
+    let mut actions = Vec::new();
     while let Some(line) = lines.find(|line| !line.trim_ascii().is_empty()) {
         let parsed = Action::parse(line, default_index);
         // A missing or extra line must not turn all later actions into documents.

@@ -63,7 +63,8 @@ fn read_members<'a>(
 pub fn elements(body: &[u8]) -> Option<impl Iterator<Item = &[u8]>> {
     let text = without_byte_order_mark(body).trim_ascii();
     let is_array = text.starts_with(b"[") && Reader::new(text).raw().ok()?.1.len() == text.len();
-    let (mut reader, mut is_first) = (Reader::new(text), true);
+    let mut reader = Reader::new(text);
+    let mut is_first = true;
     is_array.then_some(std::iter::from_fn(move || {
         let has_next = reader.next_item(std::mem::take(&mut is_first)).ok()?;
         has_next.then(|| reader.raw())?.ok().map(|(_, element)| element)
@@ -89,7 +90,8 @@ pub fn lines(body: &[u8]) -> impl Iterator<Item = &[u8]> {
 /// them is yielded too, as an item of its own.
 pub fn objects(body: &[u8]) -> impl Iterator<Item = &[u8]> {
     // After a syntax error, read the body piece by piece. Otherwise every malformed object could be scanned to the end of the body.
-    let (mut piece, mut rest) = (body, &body[..0]);
+    let mut piece = body;
+    let mut rest = &body[..0];
     let mut is_whole = true;
     std::iter::from_fn(move || {
         loop {
@@ -115,7 +117,8 @@ pub fn objects(body: &[u8]) -> impl Iterator<Item = &[u8]> {
 /// The length of `text` up to the next object that begins a line or directly follows another one.
 fn piece_len(text: &[u8]) -> usize {
     let is_start = |at: &usize| {
-        let (before, after) = (&text[..*at], text[at + 1..].trim_ascii_start());
+        let before = &text[..*at];
+        let after = text[at + 1..].trim_ascii_start();
         // A quote followed by a comma or closing bracket ends a string that contains braces. It does not start a member name.
         let has_name = matches!(after, [b'"', next, ..] if !b",}]".contains(next));
         has_name && (before.ends_with(b"\n") || before.trim_ascii_end().ends_with(b"}"))

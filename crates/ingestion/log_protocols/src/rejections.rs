@@ -50,7 +50,8 @@ impl Rejections {
 
     /// The status of the first error, and a message that lists the first few errors as `noun` with a 1-based number.
     pub fn summary(&self, noun: &str) -> Option<(u16, String)> {
-        let (status, count) = (self.errors().next()?.1.status, self.errors().count());
+        let status = self.errors().next()?.1.status;
+        let count = self.errors().count();
         let named = self.errors().take(SUMMARY_ITEMS_MAX);
         let named: Vec<_> =
             named.map(|(item, rejection)| format!("{noun} {}: {}", item + 1, rejection.reason)).collect();

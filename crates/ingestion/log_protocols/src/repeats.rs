@@ -143,7 +143,8 @@ impl State {
             self.salt = FixedState::with_seed(self.salt).hash_one(key);
         }
         self.latest_ns[0] = self.latest_ns[0].max(sent_ns.min(arrival.now_ns));
-        let (position, nodes) = (arrival.node.0 as i64, arrival.node.1.max(1) as i64);
+        let position = arrival.node.0 as i64;
+        let nodes = arrival.node.1.max(1) as i64;
         let first = || {
             // Offsets may start at 0 only if no other process can have used 0 for this time, and none will after a restart.
             if nodes == 1 && self.horizon_ns < sent_ns && sent_ns <= arrival.now_ns {

@@ -59,7 +59,8 @@ impl MetricEvent {
     }
 
     fn add_value(&mut self, name: &[u8], value: &[u8]) -> base::Result<()> {
-        let (name, value) = (label_name(name)?, String::from_utf8_lossy(value));
+        let name = label_name(name)?;
+        let value = String::from_utf8_lossy(value);
         let number = value.parse().map_err(|_| {
             Error::invalid(format!("the value of the metric {name} is not a number: {value:.50}"))
         })?;

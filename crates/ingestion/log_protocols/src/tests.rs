@@ -20,7 +20,8 @@ pub fn decoded<T>(
 
 /// Each line as `labels|time|metadata|text`.
 fn lines(documents: &Documents) -> Vec<String> {
-    let (mut lines, text) = (Vec::new(), |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned());
+    let mut lines = Vec::new();
+    let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
     for stream in &documents.streams {
         let labels: Vec<_> = stream.labels.iter().map(|(name, value)| format!("{name}={value}")).collect();
         let push = documents.push(stream, &stream.lines);

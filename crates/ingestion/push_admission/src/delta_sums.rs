@@ -78,8 +78,8 @@ impl DeltaSums {
         if let Some((sum, ts_ms)) = sums.values().find_map(|sum| Some((sum, sum.conflict_ms?)))
             && self.0.warned_minute.swap(minute, Ordering::Relaxed) != minute
         {
-            let (metric, time) =
-                (sum.labels.get("__name__"), model::time::rfc3339(ts_ms.saturating_mul(MS_NS)));
+            let metric = sum.labels.get("__name__");
+            let time = model::time::rfc3339(ts_ms.saturating_mul(MS_NS));
             tracing::warn!(
                 tenant = %batch.tenant(), metric, time,
                 "a sum of deltas has had two writers, such as two nodes during a failover; it lacks a delta, and its rate can show a \
@@ -89,8 +89,10 @@ impl DeltaSums {
     }
 
     async fn add_up(self, batch: Batch) -> Result<Ack> {
-        let (parts, tenant) = (&self.0.parts, batch.tenant().clone());
-        let (is_short, sent) = (batch.bytes().len() <= INLINE_BYTES_MAX, batch.clone());
+        let parts = &self.0.parts;
+        let tenant = batch.tenant().clone();
+        let is_short = batch.bytes().len() <= INLINE_BYTES_MAX;
+        let sent = batch.clone();
         let mut sums = parts.pool.run_unless_short(is_short, move || sums_of(&sent)).await?;
         let _turn = self.0.turns.wait(&tenant, sums.keys().copied()).await?;
         let _memory = stored::read(parts, &tenant, &mut sums).await?;
@@ -142,7 +144,8 @@ fn sums_of(batch: &Batch) -> Sums {
 /// Replaces each delta of `batch` by the rows of its sum.
 fn with_sums(batch: &Batch, sums: &Sums) -> SummedBatch {
     let mut output = BatchBuilder::new(batch.tenant().clone(), batch.signal(), batch.received_ns());
-    let (mut positions, mut late) = (Vec::new(), BTreeMap::new());
+    let mut positions = Vec::new();
+    let mut late = BTreeMap::new();
     for (position, stream) in batch.streams().enumerate() {
         let Some(sum) = sums.get(&stream.fingerprint()) else {
             output.copy_stream(&stream);

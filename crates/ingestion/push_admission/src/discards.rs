@@ -36,7 +36,8 @@ impl Discard {
             String::from_utf8_lossy(&crate::truncation::shortened(text.as_bytes(), EXAMPLE_BYTES_MAX))
                 .into_owned()
         };
-        let (reason, example) = (reason.to_owned(), example.map(shortened));
+        let reason = reason.to_owned();
+        let example = example.map(shortened);
         Self { signal, reason, count, first_ns: now_ns, last_ns: now_ns, example }
     }
 }

@@ -7,7 +7,8 @@ use tenant_state::{Holders, StateKind};
 impl AdmissionState {
     /// Registers with `holders` every part of the admission state that keeps more tenant data than plain counters.
     pub fn add_holders(self: &Arc<Self>, holders: &mut Holders) {
-        let (for_caches, for_metadata) = (self.clone(), self.clone());
+        let for_caches = self.clone();
+        let for_metadata = self.clone();
         holders.add_cache(StateKind::AdmissionCaches, move |tenant| {
             for_caches.streams.forget_tenant(tenant);
             for_caches.standby.forget_tenant(tenant);

@@ -209,7 +209,8 @@ const NAMED_LINES_MAX: usize = 10;
 pub fn store_error(batch: &Batch, ack: &Ack, policies: &IngestionPolicies) -> Option<Error> {
     let last = ack.rejected.last()?;
     let stream = batch.streams().nth(last.stream)?;
-    let (labels, user) = (stream.labels, batch.tenant());
+    let labels = stream.labels;
+    let user = batch.tenant();
     let text = match last.reason {
         RejectReason::StreamLimit { .. } | RejectReason::OwnerLimit { .. } => {
             let used_by = last.reason.used_by(Signal::Line, labels);
@@ -228,7 +229,8 @@ pub fn store_error(batch: &Batch, ack: &Ack, policies: &IngestionPolicies) -> Op
             let limit = base::unit::ByteSize(limit_bytes);
             let mut text = String::new();
             for line in stream.rows().take(NAMED_LINES_MAX) {
-                let (time, size) = (go_time(line.ts_ns), base::unit::ByteSize(line.body.len() as u64));
+                let time = go_time(line.ts_ns);
+                let size = base::unit::ByteSize(line.body.len() as u64);
                 text.push_str(&format!(
                     "entry with timestamp {time} ignored, reason: 'Per stream rate limit exceeded (limit: \
                      {limit}/sec) while attempting to ingest for stream '{labels}' totaling {size}, consider \

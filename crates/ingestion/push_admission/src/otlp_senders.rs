@@ -85,7 +85,8 @@ impl OtlpSenders {
         options: &TranslationOptions,
         now_ns: i64,
     ) -> (RequestExports, Zeros<'a>) {
-        let (mut request, mut zeros) = (RequestExports::default(), Zeros::default());
+        let mut request = RequestExports::default();
+        let mut zeros = Zeros::default();
         // A Collector's batch can have several exports of one resource.
         let mut earlier = Exports::default();
         for resource in &metrics.resources {

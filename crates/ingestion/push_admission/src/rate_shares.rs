@@ -122,7 +122,8 @@ impl RateShares {
 
     /// Replaces the known demands of the other distributors by one list for each that has answered.
     pub fn set_answers(&self, lists: Vec<RateDemands>, now_ns: i64) {
-        let (count, mut answers) = (lists.len(), HashMap::<_, Vec<f64>>::new());
+        let count = lists.len();
+        let mut answers = HashMap::<_, Vec<f64>>::new();
         for (key, demand) in lists.into_iter().flatten() {
             answers.entry(key).or_default().push(demand.max(0.0));
         }

@@ -241,7 +241,9 @@ impl<'a> SampleAdmission<'a> {
             }
             // A request waits for at most one election. This node decides alone on further clusters in it.
             if self.candidate.is_none() && tracker.needs_arbiter(self.tenant, cluster, self.now_ns) {
-                let (tenant, cluster, replica) = (self.tenant.clone(), cluster.to_vec(), replica.to_vec());
+                let tenant = self.tenant.clone();
+                let cluster = cluster.to_vec();
+                let replica = replica.to_vec();
                 self.candidate = Some(Candidate { tenant, cluster, replica, received_ns: self.now_ns });
             }
             let is_undecided = self.candidate.as_ref().is_some_and(|candidate| candidate.cluster == cluster);
@@ -436,7 +438,8 @@ impl<'a> SampleAdmission<'a> {
 
 impl SeriesVisitor for SampleAdmission<'_> {
     fn visit_series(&mut self, series: &Series<'_>) -> Result<(), WireError> {
-        let (samples, histograms) = (series.floats.len() as u64, series.histograms.len() as u64);
+        let samples = series.floats.len() as u64;
+        let histograms = series.histograms.len() as u64;
         self.received.samples += samples;
         self.received.histograms += histograms;
         self.received.exemplars += series.exemplars.len() as u64;

@@ -105,7 +105,8 @@ impl SenderClock {
 /// How far the server's clock is behind according to the votes, or 0 if they do not agree.
 fn agreed_ns(votes: &VecDeque<Vote>) -> i64 {
     let ahead = || votes.iter().map(|vote| vote.ahead_ns).filter(|ahead_ns| *ahead_ns > 0);
-    let (count, longest_ns) = (ahead().count(), ahead().max().unwrap_or(0));
+    let count = ahead().count();
+    let longest_ns = ahead().max().unwrap_or(0);
     let agrees = ahead().all(|ahead_ns| longest_ns.saturating_sub(ahead_ns) <= AGREEMENT_NS);
     let is_majority = count >= VOTES_MIN && count * VOTES_MAX >= votes.len() * MAJORITY;
     if agrees && is_majority { longest_ns } else { 0 }
@@ -129,7 +130,8 @@ mod tests {
 
     #[test]
     fn a_clock_is_behind_when_all_senders_say_so() {
-        let (clock, limits) = (SenderClock::default(), Arc::new(Limits::default()));
+        let clock = SenderClock::default();
+        let limits = Arc::new(Limits::default());
         assert_eq!(observe(&clock, NOW_NS, &[60, 61, 60, 60]), [None, None, Some(61), None]);
         let lenient = clock.correct(limits.clone());
         assert_eq!(lenient.creation_grace_period, Period(71 * MINUTE_NS));

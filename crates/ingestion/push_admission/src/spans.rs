@@ -97,7 +97,8 @@ struct SpanAdmission<'a> {
 impl SpanAdmission<'_> {
     fn add(&mut self, mut span: Span) {
         self.truncater.span(&mut span);
-        let (metadata, mut body) = (span.metadata(), Vec::new());
+        let metadata = span.metadata();
+        let mut body = Vec::new();
         span.encode_body(&mut body);
         let bytes = (body.len() + metadata.bytes().len()) as u64;
         let bytes_max = self.limits.max_bytes_per_trace.0;

@@ -43,7 +43,8 @@ impl KafkaReceiver {
 impl Handler for KafkaReceiver {
     fn store<'a>(&'a self, delivery: &'a Delivery<'_>) -> BoxFuture<'a, Result<PushOutcome, PushError>> {
         Box::pin(async move {
-            let (context, tenant) = (&self.context, self.tenant(delivery.tenant)?);
+            let context = &self.context;
+            let tenant = self.tenant(delivery.tenant)?;
             let (message, bytes) = delivery.message(&self.labels)?;
             let mut is_backfill = false;
             loop {

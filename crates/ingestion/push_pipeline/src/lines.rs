@@ -31,7 +31,8 @@ pub(crate) fn count_rate_limited(context: &PushContext, push: &Push, batch: &Bat
 /// # Errors
 /// 413 for a stream that exceeds its burst.
 pub fn check_burst(outcome: &PushOutcome) -> Result<(), PushError> {
-    let (bytes, burst_bytes) = (outcome.rate_limited_bytes, outcome.burst_bytes);
+    let bytes = outcome.rate_limited_bytes;
+    let burst_bytes = outcome.burst_bytes;
     if bytes > burst_bytes {
         let text = format!(
             "a stream has {bytes} bytes at once, more than per_stream_rate_limit_burst of {burst_bytes}; raise it"

@@ -39,7 +39,8 @@ async fn stored_rows(
     processes: &[UnsettledProcess],
 ) -> Result<HashMap<String, u64>> {
     let times_ns = || processes.iter().map(|process| process.time_ns);
-    let (first_ns, last_ns) = (times_ns().min().unwrap_or(0), times_ns().max().unwrap_or(0));
+    let first_ns = times_ns().min().unwrap_or(0);
+    let last_ns = times_ns().max().unwrap_or(0);
     let range = TimeRange::new(first_ns.saturating_sub(SEARCHED_NS), last_ns.saturating_add(SEARCHED_NS));
     let candidates = processes.iter().flat_map(|process| &process.candidates);
     let instances =

@@ -93,8 +93,11 @@ impl AdmittedRows for DecodedSamples {
     }
 
     fn count(&self, context: &PushContext, push: &Push) {
-        let (registry, tenant, admitted) = (context.registry(), &push.tenant, &self.admitted);
-        let (received, labels) = (admitted.received, [tenant.as_str()]);
+        let registry = context.registry();
+        let tenant = &push.tenant;
+        let admitted = &self.admitted;
+        let received = admitted.received;
+        let labels = [tenant.as_str()];
         registry.counter(&SAMPLES_RECEIVED, &labels).add((received.samples + received.histograms) as f64);
         if received.exemplars > 0 {
             registry.counter(&EXEMPLARS_RECEIVED, &labels).add(received.exemplars as f64);
@@ -115,7 +118,8 @@ impl AdmittedRows for DecodedSamples {
     }
 
     fn above_rate(&self, context: &PushContext, push: &Push) -> PushError {
-        let (samples, reason) = (self.remaining(), SampleRejectReason::RateLimited);
+        let samples = self.remaining();
+        let reason = SampleRejectReason::RateLimited;
         context.note_rejection(&push.tenant, Signal::Sample, LimitKind::Rate);
         let text = format!(
             "a request with {samples} samples exceeds the rate limit of tenant {} (ingestion_rate: {} per second, \
@@ -143,7 +147,8 @@ impl AdmittedRows for DecodedSamples {
             if !is_late {
                 context.note_rejection(&push.tenant, Signal::Sample, LimitKind::Cardinality);
             }
-            let (series, samples) = (part.rejected.len(), rejected_samples(&batch, &part).total());
+            let series = part.rejected.len();
+            let samples = rejected_samples(&batch, &part).total();
             rejections.add(reason, samples, || {
                 let why = part.series_text(&batch).unwrap_or_default();
                 if is_late {

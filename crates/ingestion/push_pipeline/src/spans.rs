@@ -50,7 +50,8 @@ impl AdmittedRows for AdmittedSpans {
     }
 
     fn count(&self, context: &PushContext, push: &Push) {
-        let (registry, labels) = (context.registry(), [push.tenant.as_str()]);
+        let registry = context.registry();
+        let labels = [push.tenant.as_str()];
         registry.counter(&SPANS_RECEIVED, &labels).add(self.received as f64);
         registry.counter(&BYTES_RECEIVED, &labels).add(self.bytes as f64);
         if self.truncated > 0 {
@@ -61,13 +62,15 @@ impl AdmittedRows for AdmittedSpans {
     }
 
     fn rate(&self, limits: &Limits) -> Option<(RateLimit, u64)> {
-        let (rate, burst) = (limits.ingestion_rate_limit_bytes.0, limits.ingestion_burst_size_bytes.0);
+        let rate = limits.ingestion_rate_limit_bytes.0;
+        let burst = limits.ingestion_burst_size_bytes.0;
         let limit = RateLimit { per_second: rate as f64, burst: burst as f64 };
         (rate > 0).then_some((limit, self.bytes))
     }
 
     fn above_rate(&self, context: &PushContext, push: &Push) -> PushError {
-        let (spans, limits) = (self.batch.row_count(), &push.limits);
+        let spans = self.batch.row_count();
+        let limits = &push.limits;
         context.note_rejection(&push.tenant, Signal::Span, LimitKind::Rate);
         let text = format!(
             "RATE_LIMITED: ingestion rate limit (ingestion_rate_limit_bytes: {} bytes per second, \

@@ -111,7 +111,8 @@ pub async fn decode<R: AdmittedRows>(
     if push.input_bytes <= INLINE_BYTES_MAX && own_pool.is_none() && push.deleted_rows.is_none() {
         return Ok((decode_with_rules(context, push, &mut lease)?, lease));
     }
-    let (context_of_task, push) = (context.clone(), push.clone());
+    let context_of_task = context.clone();
+    let push = push.clone();
     let decode = move || Ok((decode_with_rules(&context_of_task, &push, &mut lease)?, lease));
     own_pool.unwrap_or(context.pool()).run(decode).await?
 }
@@ -165,7 +166,8 @@ async fn append_within_rate<R: AdmittedRows>(
     rows: R,
     admitted: &AdmittedBatch,
 ) -> Result<PushOutcome, PushError> {
-    let (batch, store) = (admitted.batch(), rows.destination(context));
+    let batch = admitted.batch();
+    let store = rows.destination(context);
     if !batch.is_empty()
         && !push.is_backfill
         && let Some((limit, size)) = rows.rate(&push.limits)
@@ -198,7 +200,9 @@ fn streams_above_rate(
     limit: RateLimit,
     size: u64,
 ) -> base::Result<Vec<usize>> {
-    let (admission, signal, now_ns) = (context.admission(), batch.signal(), context.clock().now_ns());
+    let admission = context.admission();
+    let signal = batch.signal();
+    let now_ns = context.clock().now_ns();
     let shares = &admission.rate_shares;
     let counted = admission.policy_rates.take(batch, &push.policies, &push.limits, shares, now_ns)?;
     let tokens = limit.tokens_of(counted.as_ref().map_or(size, |counted| counted.bytes));

@@ -48,7 +48,8 @@ pub struct Admission {
 
 impl Admission {
     pub async fn new(environment: Arc<Environment>, tenant: Tenant) -> Result<Self> {
-        let (limits, now_ns) = ((environment.limits)(&tenant), environment.clock.now_ns());
+        let limits = (environment.limits)(&tenant);
+        let now_ns = environment.clock.now_ns();
         let intake = Intake::open(&environment.rules, &tenant, Signal::Sample, &limits).await?;
         Ok(Self {
             environment,
@@ -163,8 +164,9 @@ impl Admission {
     fn take_rate(&self, samples: u64) -> Result<()> {
         let Self { environment, tenant, limits, .. } = self;
         let Some(limit) = RateLimit::of_samples(limits) else { return Ok(()) };
-        let (admission, tokens, now_ns) =
-            (&environment.admission, limit.tokens_of(samples), environment.clock.now_ns());
+        let admission = &environment.admission;
+        let tokens = limit.tokens_of(samples);
+        let now_ns = environment.clock.now_ns();
         let key =
             push_admission::RateKey { tenant: Tenant::clone(tenant), signal: Signal::Sample, policy: None };
         let share = admission.rate_shares.share(key, limits, limit, tokens, now_ns);

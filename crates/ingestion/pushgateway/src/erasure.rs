@@ -51,7 +51,8 @@ impl GroupHolder {
         let Some(present) = self.documents.read(erasure.tenant().as_str()).await? else {
             return Ok(Some(false));
         };
-        let (erasure, version) = (erasure.clone(), present.version);
+        let erasure = erasure.clone();
+        let version = present.version;
         match base::task::run_blocking(move || document_without(&present.content, &[erasure])).await? {
             Some(content) => Ok(turn.replace(version, &content).await?.then_some(true)),
             None => Ok(Some(true)),
@@ -64,7 +65,8 @@ impl GroupHolder {
 /// # Errors
 /// [`base::ErrorKind::Corrupt`].
 pub fn document_without(document: &[u8], erasures: &[Erasure]) -> Result<Option<Vec<u8>>> {
-    let (mut records, mut is_changed) = (Vec::new(), false);
+    let mut records = Vec::new();
+    let mut is_changed = false;
     for group in parse_document(document)? {
         let rest = group.without(erasures);
         is_changed |= rest.is_some();

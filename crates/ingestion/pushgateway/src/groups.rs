@@ -262,7 +262,8 @@ impl Groups {
     /// Checks that the quotas allow `new`. `bytes_before` is the total size of the records before the entry that `new` replaces was
     /// removed.
     fn check_quotas(&mut self, new: &Entry, bytes_before: u64) -> Result<()> {
-        let (kind, bytes) = (ObjectKind::PushGroup, self.record_bytes + new.record.len() as u64);
+        let kind = ObjectKind::PushGroup;
+        let bytes = self.record_bytes + new.record.len() as u64;
         // Equal sizes mean that no entry was removed, so the group is new.
         if self.record_bytes == bytes_before {
             self.quotas.check_count(&self.tenant, kind, self.by_key.len() + 1)?;

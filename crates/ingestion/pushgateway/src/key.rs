@@ -105,7 +105,8 @@ fn label(written: &str, value: String) -> Result<(String, String)> {
 
 /// Reads Prometheus' value encoding of a name, in which `U__a_2e_b__c` stands for `a.b_c`.
 fn unescape_name(escaped: &str) -> Option<String> {
-    let (mut name, mut rest) = (String::new(), escaped.strip_prefix("U__")?);
+    let mut name = String::new();
+    let mut rest = escaped.strip_prefix("U__")?;
     while let Some((plain, after)) = rest.split_once('_') {
         let code;
         (code, rest) = after.split_once('_')?;

@@ -47,7 +47,8 @@ impl SampleWriter {
         let now_ns = self.environment.clock.now_ns() / MS_NS * MS_NS;
         self.last_ns =
             if (0..SECOND_NS).contains(&(self.last_ns - now_ns)) { self.last_ns + MS_NS } else { now_ns };
-        let (tenant, ts_ns) = (self.tenant.clone(), self.last_ns);
+        let tenant = self.tenant.clone();
+        let ts_ns = self.last_ns;
         let (batches, ended) =
             base::task::run_blocking(move || (batches(&tenant, ts_ns, &families, &ended), ended)).await;
         let mut discarded = BTreeMap::new();
@@ -69,10 +70,13 @@ impl SampleWriter {
 }
 
 fn batches(tenant: &Tenant, ts_ns: i64, families: &[Arc<Family>], ended: &HashSet<Labels>) -> Vec<Batch> {
-    let (stale, mut seen) = (float_body(f64::from_bits(STALE_BITS)), HashSet::new());
+    let stale = float_body(f64::from_bits(STALE_BITS));
+    let mut seen = HashSet::new();
     let values = families.iter().flat_map(|family| &family.series).map(|(labels, value)| (labels, &*value.0));
     let new = || BatchBuilder::new(tenant.clone(), Signal::Sample, ts_ns);
-    let (mut batches, mut batch, mut bytes) = (Vec::new(), new(), 0);
+    let mut batches = Vec::new();
+    let mut batch = new();
+    let mut bytes = 0;
     for (labels, body) in values
         .filter(|(labels, _)| seen.insert(*labels))
         .chain(ended.iter().map(|labels| (labels, &stale[..])))

@@ -36,7 +36,8 @@ impl Sampling {
     }
 
     fn source(&self, is_included: impl Fn(&Round) -> bool) -> Option<Source> {
-        let (mut tenants, mut series) = (BTreeSet::new(), LabelValues::of_names(REPORTED_LABELS));
+        let mut tenants = BTreeSet::new();
+        let mut series = LabelValues::of_names(REPORTED_LABELS);
         for (tenant, round) in self.rounds.iter().filter(|(_, round)| is_included(round)) {
             tenants.insert(tenant.clone());
             series.merge(&round.series);

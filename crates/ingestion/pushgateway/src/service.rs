@@ -243,7 +243,8 @@ impl Pushgateway {
 
 /// Answers a batch of requests. All changes among them are stored together.
 async fn answer(worker: &mut Worker, requests: Vec<Request>) {
-    let (mut changes, mut clients) = (Vec::new(), Vec::new());
+    let mut changes = Vec::new();
+    let mut clients = Vec::new();
     for request in requests {
         match request {
             Request::List(client) => drop(client.send(worker.list().await)),

@@ -91,8 +91,10 @@ impl StoredGroups {
 
     /// Applies `changes` in their order, and stores them with one write.
     pub async fn commit(&mut self, changes: Arc<[Change]>) -> Result<Commit> {
-        let (environment, tenant) = (self.environment.clone(), self.tenant.clone());
-        let (stored, changes) = (&tokio::sync::Mutex::new(self), &changes);
+        let environment = self.environment.clone();
+        let tenant = self.tenant.clone();
+        let stored = &tokio::sync::Mutex::new(self);
+        let changes = &changes;
         let attempt = |turn| async move { stored.lock().await.try_commit(turn, changes.clone()).await };
         environment.documents.change(tenant.as_str(), attempt).await
     }
@@ -105,8 +107,8 @@ impl StoredGroups {
         if is_refreshed {
             self.refresh().await?;
         }
-        let (now_ms, needs_all) =
-            (self.environment.clock.now_ns() / MS_NS, self.collection.needs_all_records());
+        let now_ms = self.environment.clock.now_ns() / MS_NS;
+        let needs_all = self.collection.needs_all_records();
         let plan = move |groups: &mut Groups| {
             let all = if needs_all { groups.records() } else { Vec::new() };
             let results: Vec<_> = changes.iter().map(|change| groups.apply(change, now_ms)).collect();
@@ -162,7 +164,8 @@ impl StoredGroups {
     }
 
     async fn with_groups<T: Send + 'static>(&self, job: impl FnOnce(&mut Groups) -> T + Send + 'static) -> T {
-        let (groups, erasures) = (self.groups.clone(), self.erasures());
+        let groups = self.groups.clone();
+        let erasures = self.erasures();
         base::task::run_blocking(move || {
             let mut groups = groups.lock();
             groups.erasures = erasures;

@@ -67,7 +67,9 @@ impl World {
     }
 
     fn node(self: &Arc<Self>, number: usize) -> Node {
-        let (for_limits, for_owner, for_erasures) = (self.clone(), self.clone(), self.clone());
+        let for_limits = self.clone();
+        let for_owner = self.clone();
+        let for_erasures = self.clone();
         let limits: TenantLimits = Arc::new(move |_| for_limits.limits.lock().clone());
         let quotas = Quotas::new(limits.clone(), 1 << 20, self.clock.clone(), Default::default());
         let environment = Environment {
@@ -130,7 +132,8 @@ impl World {
 
 impl Node {
     async fn send(&self, method: &str, path: &str, body: &str) -> Result<()> {
-        let (tenant, key) = (Tenant::single(), GroupingKey::parse(path)?);
+        let tenant = Tenant::single();
+        let key = GroupingKey::parse(path)?;
         if method == "DELETE" {
             return self.0.delete(&tenant, &key).await;
         }

@@ -123,7 +123,8 @@ impl Worker {
         };
         // During an outage of the bucket nobody can change the groups, so the known ones are still right.
         let result = if self.stored.is_loaded { self.sample().await.and(refreshed) } else { refreshed };
-        let (registry, labels) = (&self.environment.registry, [self.tenant.as_str()]);
+        let registry = &self.environment.registry;
+        let labels = [self.tenant.as_str()];
         registry.gauge(&GROUPS, &labels).set(self.stored.groups.lock().all().len() as f64);
         registry.counter(&FAILURES, &labels).add(f64::from(result.is_err()));
         if let (false, Err(error)) = (std::mem::replace(&mut self.is_failing, result.is_err()), result) {

@@ -86,7 +86,8 @@ impl CrashMark {
     /// Returns whether the state has changed.
     async fn change(&self, next: impl FnOnce(State) -> State) -> bool {
         let mut state = self.state.lock().await;
-        let (path, wanted) = (self.path.clone(), next(*state));
+        let path = self.path.clone();
+        let wanted = next(*state);
         if std::mem::replace(&mut *state, wanted) == wanted {
             return false;
         }

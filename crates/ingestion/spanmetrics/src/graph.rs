@@ -192,15 +192,18 @@ impl ServiceGraph {
         (span, row): (&SpanHead<'_>, &RowRef<'_>),
         now_ns: i64,
     ) {
-        let (is_client, metadata) = (matches!(span.kind, CLIENT | PRODUCER), row.metadata);
+        let is_client = matches!(span.kind, CLIENT | PRODUCER);
+        let metadata = row.metadata;
         if resource.service.is_empty() {
             return;
         }
-        let (trace, own_key) = (span.trace_id, (span.trace_id, span.span_id));
+        let trace = span.trace_id;
+        let own_key = (span.trace_id, span.span_id);
         let is_filtered = !settings.request_filter.accepts(resource.labels, span, metadata);
         let is_shared = is_shared_without_parent(span, metadata);
         if !is_client {
-            let (service, access) = (resource.shared_service.clone(), resource.access.clone());
+            let service = resource.shared_service.clone();
+            let access = resource.access.clone();
             let parent = Parent { service, access, is_filtered, is_shared };
             self.add_parent(settings, table, own_key, &parent, now_ns);
         }
@@ -248,7 +251,8 @@ impl ServiceGraph {
         side: Side,
         now_ns: i64,
     ) {
-        let (trace, key) = (span.trace_id, (span.trace_id, span.span_id));
+        let trace = span.trace_id;
+        let key = (span.trace_id, span.span_id);
         if let Some(database) = database(metadata) {
             let identity = Database::identity_of(|names| first_attribute(metadata, names));
             let request = Request::of_side(&side, trace);
@@ -380,7 +384,8 @@ impl ServiceGraph {
         }
         let has_many_deadlines =
             self.deadlines.len() >= settings.max_unpaired.saturating_mul(DEADLINES_PER_SPAN);
-        let (owner, max_unpaired) = (holder(&span.side.service), settings.max_unpaired as u64);
+        let owner = holder(&span.side.service);
+        let max_unpaired = settings.max_unpaired as u64;
         // `is_paired` says that the entry is complete and can be removed. It stays for a message, which may
         // have further receivers, and for a client that was only linked to, which may also have a server.
         let is_paired = match self.unpaired.get_mut(&key) {
@@ -465,7 +470,8 @@ impl ServiceGraph {
                 request.count(settings, table, now_ns);
             }
             if let Waiting::Client(WaitingSpan { side, is_messaging: true, is_received, .. }) = waiting {
-                let (producers, deadline_ns) = (&mut self.producers, now_ns.saturating_add(LAG_NS_MAX));
+                let producers = &mut self.producers;
+                let deadline_ns = now_ns.saturating_add(LAG_NS_MAX);
                 producers[usize::from(is_received)].add(
                     key,
                     Box::new(side),
@@ -654,7 +660,8 @@ impl<'a> Request<'a> {
         };
         let mut labels = Vec::new();
         for (at, dimension) in settings.request_dimensions.iter().enumerate() {
-            let (client, server) = (value(self.client_side, at), value(self.server_side, at));
+            let client = value(self.client_side, at);
+            let server = value(self.server_side, at);
             let label = &dimension.label;
             if settings.has_side_prefix {
                 labels.push((format!("client_{label}"), client.unwrap_or_default()));

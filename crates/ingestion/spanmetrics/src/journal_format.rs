@@ -113,7 +113,8 @@ impl<'a> Content<'a> {
         while let Some(kind) = input.split_off_first() {
             match *kind {
                 GROUP => {
-                    let (zero_ns, count) = (varint::take_i64(&mut input)?, varint::take(&mut input)?);
+                    let zero_ns = varint::take_i64(&mut input)?;
+                    let count = varint::take(&mut input)?;
                     let labels = (0..count).map(|_| LabelsRef::check(varint::take_bytes(&mut input)?).ok());
                     self.groups.push(NotedGroup {
                         zero_ns,
@@ -160,7 +161,8 @@ mod tests {
     #[test]
     fn the_golden_file_is_read_and_written() {
         let [a, b, c] = ["a", "b", "c"].map(labels);
-        let (mut first, mut second) = (Frame::new(20, false), Frame::new(30, true));
+        let mut first = Frame::new(20, false);
+        let mut second = Frame::new(30, true);
         first.add_group(Some(10), 2, [a.as_ref(), b.as_ref()].into_iter());
         first.add_values(0, [1.0, 2.0].into_iter());
         second.add_group(None, 1, [c.as_ref()].into_iter());
@@ -170,7 +172,9 @@ mod tests {
         assert_eq!(written, GOLDEN);
         let content = Content::decode(GOLDEN).unwrap();
         assert!(content.is_whole && content.has_waiting_spans && content.tenant == Tenant::single());
-        let (a, b, c) = (a.as_ref(), b.as_ref(), c.as_ref());
+        let a = a.as_ref();
+        let b = b.as_ref();
+        let c = c.as_ref();
         assert_eq!(content.samples(), [(a, 10, 0.0), (a, 30, 3.0), (b, 10, 0.0), (b, 30, 4.5), (c, 30, 7.0)]);
     }
 

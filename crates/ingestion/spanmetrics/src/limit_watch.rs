@@ -52,7 +52,8 @@ impl LimitWatch {
             has_lost_services: counts.unattributed > 0 || before.is_some_and(|limit| limit.has_lost_services),
         };
         if before.is_none_or(|before| before.has_lost_services != limit.has_lost_services) {
-            let (series, effect) = (counts.series, limit.description());
+            let series = counts.series;
+            let effect = limit.description();
             tracing::warn!(%tenant, series, effect, "span metrics have reached their limit on series");
         }
         self.0.insert(tenant.clone(), limit);

@@ -70,7 +70,8 @@ pub fn encode(spans: &[MovingSpan]) -> Vec<u8> {
 /// # Errors
 /// [`base::ErrorKind::Invalid`] for a damaged one.
 pub fn decode(mut message: &[u8]) -> Result<Vec<MovingSpan>> {
-    let (mut spans, mut tenant) = (Vec::<MovingSpan>::new(), None);
+    let mut spans = Vec::<MovingSpan>::new();
+    let mut tenant = None;
     while !message.is_empty() {
         let span = decode_span(&mut message, &mut tenant);
         spans.push(
@@ -91,7 +92,8 @@ fn decode_span(input: &mut &[u8], last_tenant: &mut Option<Tenant>) -> Option<Mo
     let key = (*bytes::<16>(input)?, *bytes::<8>(input)?);
     let [flags] = *bytes::<1>(input)?;
     let has = |bit: u8| flags & bit != 0;
-    let (service, seconds) = (Arc::from(text(input)?), f64::from_le_bytes(*bytes(input)?));
+    let service = Arc::from(text(input)?);
+    let seconds = f64::from_le_bytes(*bytes(input)?);
     let peer = text(input)?;
     let mut dimensions = Vec::new();
     for _ in 0..varint::take(input)? {

@@ -61,7 +61,8 @@ impl Claim {
 impl CountedStreams {
     /// Records `claim`, and returns it without the streams that other attempts have already claimed.
     pub fn grant(&mut self, claim: &Claim) -> Claim {
-        let ([newer, older], attempt) = (&mut self.generations, claim.attempt);
+        let [newer, older] = &mut self.generations;
+        let attempt = claim.attempt;
         if newer.len() >= GENERATION_STREAMS {
             *older = std::mem::take(newer);
         }

@@ -268,7 +268,8 @@ impl SeriesTable {
         now_ns: i64,
         set_labels: impl Fn(&mut LabelsBuilder),
     ) -> &mut Group {
-        let (count, max_series) = (family.series(), max_series as u64);
+        let count = family.series();
+        let max_series = max_series as u64;
         // Beyond the limit, a new group may still fit into its service's share. `take` then counts its
         // series, so they are not added again below.
         let is_beyond = self.series.total() + u64::from(count) > max_series && !self.groups.contains_key(key);
@@ -375,7 +376,8 @@ impl SeriesTable {
         self.groups.retain(|_, group| {
             let ends = should_end(group);
             if ends {
-                let (holder, count) = (group.holder, group.series_count());
+                let holder = group.holder;
+                let count = group.series_count();
                 match group.room {
                     Room::Limit => series.remove(holder, count),
                     Room::Reserve(reserve) => reserves.release(reserve, holder, count),

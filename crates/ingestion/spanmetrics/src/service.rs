@@ -109,7 +109,8 @@ impl SpanMetrics {
         registry: Registry,
         instance: Option<Arc<str>>,
     ) -> Self {
-        let (tenants, meeting_places) = (Mutex::default(), None);
+        let tenants = Mutex::default();
+        let meeting_places = None;
         Self {
             tenants,
             slos: Mutex::default(),
@@ -176,7 +177,8 @@ impl SpanMetrics {
             };
             // Run in a separate task that outlives the client: a retry will not count the streams granted to this attempt.
             let counting = base::task::spawn_job("span_metrics", async move {
-                let (metrics, pushed) = (self.clone(), batch.clone());
+                let metrics = self.clone();
+                let pushed = batch.clone();
                 let claim = pool.run_unless_short(is_short, move || metrics.claim(&pushed)).await?;
                 let local = |message: &[u8]| self.answer_claim(message);
                 let answer = places.relay(batch.tenant(), claim.encode(), &local).await?;
@@ -364,7 +366,8 @@ impl SpanMetrics {
     /// safe because the store deduplicates identical samples.
     async fn write_unconfirmed(&self, metrics: &SharedMetrics) {
         let Some(batch) = metrics.lock().unconfirmed.clone() else { return };
-        let (tenant, series) = (batch.tenant().clone(), batch.stream_count());
+        let tenant = batch.tenant().clone();
+        let series = batch.stream_count();
         let appended = if batch.is_empty() { Ok(Ack::default()) } else { self.append.append(batch).await };
         match appended {
             Ok(ack) if ack.rejected.is_empty() => {}

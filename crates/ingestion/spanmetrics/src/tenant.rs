@@ -113,7 +113,8 @@ impl TenantMetrics {
         }
         if settings != self.settings {
             self.late.retire();
-            let (late, unconfirmed) = (std::mem::take(&mut self.late), self.unconfirmed.take());
+            let late = std::mem::take(&mut self.late);
+            let unconfirmed = self.unconfirmed.take();
             let new = Self::new(settings, self.table.instance(), self.collected_ns);
             *self = Self { unconfirmed, late, journal: self.journal.take(), ..new };
         }

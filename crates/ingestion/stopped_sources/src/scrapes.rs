@@ -27,7 +27,8 @@ pub struct Targets(BTreeMap<u64, Arc<str>>);
 
 impl Targets {
     pub fn of(batch: &Batch) -> Self {
-        let (mut targets, mut previous) = (BTreeMap::new(), None);
+        let mut targets = BTreeMap::new();
+        let mut previous = None;
         for stream in batch.streams() {
             let pair = (stream.labels.get("job"), stream.labels.get("instance"));
             if previous.replace(pair) != Some(pair) {
@@ -97,7 +98,8 @@ impl Scrapes {
             let has_room = known.is_some() || self.records.len() < RECORDS_MAX;
             // A target whose first scrape cannot be stored is missing, too.
             if has_room && (is_stored || known.is_none_or(|known| known.has_ended)) {
-                let (job, node) = (job.clone(), node.clone());
+                let job = job.clone();
+                let node = node.clone();
                 let record =
                     Record { job, node, stored_ns: time_ns.start, due_ns: time_ns.end, has_ended: false };
                 if is_stored {
@@ -166,8 +168,8 @@ impl Scrapes {
         let late_ns = |record: &Record| time_ns - members.get(&record.node).unwrap_or(&0) - record.due_ns;
         let live = self.records.iter().filter(|(_, record)| !record.has_ended);
         let (overdue, current): (Vec<_>, Vec<_>) = live.partition(|(_, record)| late_ns(record) > GRACE_NS);
-        let (jobs, mut stops) =
-            (BTreeSet::from_iter(current.iter().map(|(_, record)| &record.job)), BTreeMap::new());
+        let jobs = BTreeSet::from_iter(current.iter().map(|(_, record)| &record.job));
+        let mut stops = BTreeMap::new();
         for (id, record @ Record { job, node, stored_ns, due_ns, .. }) in overdue {
             // If a target disappeared together with its node, no node is left to end its record.
             if !members.contains_key(node) && jobs.contains(job) && late_ns(record) > REPLACED_EXPIRY_NS {

@@ -75,8 +75,9 @@ impl Stops {
 
 impl Stop {
     pub(crate) fn new(node: &Arc<str>, source: Source, failure: Option<&str>, since_ns: i64) -> Self {
-        let (node, failure, earliest_ns) =
-            (node.clone(), failure.map(str::to_owned), since_ns - DETECTION_NS);
+        let node = node.clone();
+        let failure = failure.map(str::to_owned);
+        let earliest_ns = since_ns - DETECTION_NS;
         Self { node, source, failure, since_ns, earliest_ns, is_dismissed: false, ended_ns: None }
     }
 
@@ -96,7 +97,8 @@ impl Stop {
 
 impl fmt::Display for Stop {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (Self { node, source, .. }, time) = (self, |ts_ns: i64| rfc3339(ts_ns / SECOND_NS * SECOND_NS));
+        let Self { node, source, .. } = self;
+        let time = |ts_ns: i64| rfc3339(ts_ns / SECOND_NS * SECOND_NS);
         let since = time(self.since_ns);
         match (self.ended_ns.map(time), &self.failure) {
             (Some(end), _) => write!(f, "{source} on {node} was stopped from {since} to {end}"),

@@ -23,8 +23,10 @@ impl KnownLabels {
         labels: LabelsRef<'_>,
         mask: impl Fn(LabelsRef<'_>) -> Option<Labels>,
     ) -> Option<Labels> {
-        let (all, mut copy) = (labels.bytes(), None::<Vec<u8>>);
-        let (mut rest, mut start) = (all, 0);
+        let all = labels.bytes();
+        let mut copy = None::<Vec<u8>>;
+        let mut rest = all;
+        let mut start = 0;
         while varint::take_bytes(&mut rest).and(varint::take_bytes(&mut rest)).is_some() {
             let end = all.len() - rest.len();
             let label = &all[start..end];

@@ -129,7 +129,8 @@ impl HiddenFields {
         let mut masked = BatchBuilder::new(batch.tenant().clone(), batch.signal(), batch.received_ns());
         for stream in batch.streams() {
             for row in stream.rows() {
-                let (body, metadata) = (masker.body(row)?, masker.metadata(row.metadata));
+                let body = masker.body(row)?;
+                let metadata = masker.metadata(row.metadata);
                 masked.add_row(RowRef {
                     ts_ns: row.ts_ns,
                     body: body.as_deref().unwrap_or(row.body),

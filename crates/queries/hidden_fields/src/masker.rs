@@ -187,7 +187,8 @@ impl Masker {
         let change = |(label, value)| Some((label, self.change(scope, label, value)?));
         let mut changes = labels.iter().filter_map(change).peekable();
         changes.peek()?;
-        let (mut bytes, mut strings) = (Vec::with_capacity(labels.bytes().len()), Vec::new());
+        let mut bytes = Vec::with_capacity(labels.bytes().len());
+        let mut strings = Vec::new();
         let mut put =
             |pair: [&str; 2]| pair.iter().for_each(|text| varint::put_bytes(&mut bytes, text.as_bytes()));
         for (label, value) in labels.iter() {

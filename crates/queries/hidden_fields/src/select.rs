@@ -54,7 +54,8 @@ impl MaskedStore {
     }
 
     async fn masked_streams(&self, query: StreamQuery) -> Result<Vec<StreamStats>> {
-        let (masker, budget) = (self.masker(&query), query.budget.clone());
+        let masker = self.masker(&query);
+        let budget = query.budget.clone();
         let matchers = StreamMatchers::new(self, &query).await?;
         let mut streams =
             self.store.streams(StreamQuery { matchers: matchers.stored.clone(), ..query }).await?;
@@ -99,7 +100,8 @@ fn round_size(run: &mut RunStats) {
 
 impl Select for MaskedStore {
     fn select(&self, selection: Selection) -> RunStream {
-        let (view, for_errors) = (self.clone(), self.clone());
+        let view = self.clone();
+        let for_errors = self.clone();
         let open = async move {
             let query = selection.stream_query();
             let matchers = StreamMatchers::new(&view, &query).await?;

@@ -55,7 +55,8 @@ fn exactly_the_marked_parts_are_masked() {
 
 #[test]
 fn values_stay_hidden_in_layers_of_escapes() {
-    let (hidden, random) = (personal(), &mut StdRng::seed_from_u64(1));
+    let hidden = personal();
+    let random = &mut StdRng::seed_from_u64(1);
     for form in forms().repeat(10) {
         let mut text = stored(form);
         for _ in 0..random.random_range(1..4) {
@@ -150,8 +151,8 @@ fn long_repetitions_take_linear_time() {
         "\":",
         "' ",
     ] {
-        let (text, started) =
-            (piece.repeat(200_000 / piece.len()) + " password=secret", std::time::Instant::now());
+        let text = piece.repeat(200_000 / piece.len()) + " password=secret";
+        let started = std::time::Instant::now();
         assert!(!hidden.mask_text(&text).contains("secret"), "{piece}");
         assert!(started.elapsed().as_secs() < 20, "{piece}");
     }
@@ -198,7 +199,8 @@ fn wrong_rules_are_rejected_by_name() {
 
 #[test]
 fn sets_are_joined_compared_and_stored() {
-    let (one, other) = (rule(&["pin"], &[], &[]).unwrap(), rule(&[], &[], &["pin"]).unwrap());
+    let one = rule(&["pin"], &[], &[]).unwrap();
+    let other = rule(&[], &[], &["pin"]).unwrap();
     let both = one.union(&other);
     assert_eq!(both, other.union(&both));
     assert!(both.includes(&one) && !one.includes(&other) && one.includes(&HiddenFields::default()));

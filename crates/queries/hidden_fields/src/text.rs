@@ -80,7 +80,8 @@ pub fn mask_below(rules: &Rules, parent: &str, text: &[u8]) -> Option<Vec<u8>> {
         return None;
     }
     merge(&mut edits);
-    let (mut masked, mut copied) = (Vec::with_capacity(text.len()), 0);
+    let mut masked = Vec::with_capacity(text.len());
+    let mut copied = 0;
     for Edit { place, quote_escapes } in edits {
         let quote = quote_escapes.map_or(String::new(), |count| "\\".repeat(count) + "\"");
         // A value has the same hash with and without quotes.
@@ -182,7 +183,8 @@ fn find(rules: &Rules, parent: &[u8], text: &[u8], layer: usize) -> Vec<Edit> {
     let mut paths = StringPaths::new();
     let classes = byte_classes(text);
     // In JSON, addresses always lie within strings. Other matches may cover numbers or structural characters.
-    let (mut addresses, mut matches) = (Vec::new(), Vec::new());
+    let mut addresses = Vec::new();
+    let mut matches = Vec::new();
     for rule in rules {
         for kind in &rule.kinds {
             if classes & (if *kind == ValueKind::Email { AT_SIGN } else { DIGIT }) != 0 {
@@ -216,7 +218,8 @@ fn find(rules: &Rules, parent: &[u8], text: &[u8], layer: usize) -> Vec<Edit> {
 fn find_escaped(rules: &Rules, paths: &StringPaths, text: &[u8], layer: usize, edits: &mut Vec<Edit>) {
     // The first `own` edits were found in this layer. `escapes` collects the escapes' ranges in `text`, to
     // widen those edits.
-    let (own, mut escapes) = (edits.len(), Vec::new());
+    let own = edits.len();
+    let mut escapes = Vec::new();
     let mut search = |part: Range<usize>, decoded: DecodedText| {
         if own > 0 {
             escapes.extend(decoded.escapes().map(|place| part.start + place.start..part.start + place.end));

@@ -102,7 +102,8 @@ fn ipv6(text: &[u8], run: Range<usize>) -> Option<Range<usize>> {
     if bytes.len() < "0:0:0:0:0:0:0:0".len() && !bytes.windows(2).any(|pair| pair == b"::") {
         return None;
     }
-    let (first, last) = (memchr::memchr(b':', bytes)?, memchr::memrchr(b':', bytes)?);
+    let first = memchr::memchr(b':', bytes)?;
+    let last = memchr::memrchr(b':', bytes)?;
     let is_free = |neighbour: Option<&u8>| !neighbour.is_some_and(u8::is_ascii_alphanumeric);
     // The address either reaches the edge of the run, if no letter or digit adjoins it, or stops at the
     // outermost colon. All combinations are tried, and the result covers every one that parses.
@@ -143,7 +144,9 @@ fn cards(text: &[u8], found: &mut Vec<Range<usize>>) {
 /// Returns the end of the longest number at `start` that has 13 to 19 digits and a valid check digit. A group
 /// of at least three digits may be followed by a space, `-` or `+` and another group.
 fn card_end(text: &[u8], start: usize) -> Option<usize> {
-    let (mut at, mut digits, mut longest) = (start, 0, None);
+    let mut at = start;
+    let mut digits = 0;
+    let mut longest = None;
     loop {
         let end = skip(text, at, |byte| byte.is_ascii_digit());
         digits += end - at;

@@ -94,7 +94,8 @@ mod tests {
 
     #[test]
     fn results_get_only_labels_that_leave_no_choice() {
-        let (one, two) = (policy(&[r#"{team="a"}"#]), policy(&[r#"{team="a"}"#, r#"{team="b"}"#]));
+        let one = policy(&[r#"{team="a"}"#]);
+        let two = policy(&[r#"{team="a"}"#, r#"{team="b"}"#]);
         let team = |name| Labels::from_pairs([("team", name)]);
         assert_eq!(one.confine(Labels::default()).unwrap(), team("a"));
         assert_eq!(two.confine(team("b")).unwrap(), team("b"));

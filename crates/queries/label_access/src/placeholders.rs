@@ -57,10 +57,11 @@ impl Select for PlaceholderSelect {
         if !is_by_id {
             return self.permitted.select(selection);
         }
-        let (policy, pool) = (self.policy.clone(), self.pool.clone());
+        let policy = self.policy.clone();
+        let pool = self.pool.clone();
         Box::pin(self.store.select(selection).and_then(move |run| {
-            let (is_permitted, pool) =
-                (policy.permits(Signal::Span, run.stream.labels.as_ref()), pool.clone());
+            let is_permitted = policy.permits(Signal::Span, run.stream.labels.as_ref());
+            let pool = pool.clone();
             async move {
                 if is_permitted {
                     return Ok(run);
@@ -85,7 +86,8 @@ fn replace(rows: &RunRows) -> Option<RunRows> {
         RunRows::Spans(spans) => spans.spans().map(SpanRef::to_span).collect(),
         rows => rows.rows().map(|row| Span::decode_body(row.ts_ns, row.body)).collect::<Option<_>>()?,
     };
-    let (mut replaced, mut body) = (RowColumnsBuilder::default(), Vec::new());
+    let mut replaced = RowColumnsBuilder::default();
+    let mut body = Vec::new();
     for Span { trace_id, span_id, parent_id, start_ns, duration_ns, .. } in spans {
         let name = NAME.to_owned();
         body.clear();

@@ -37,7 +37,8 @@ impl RestrictedSelect {
         let starts_late =
             parts.len() > 1 && (selection.limit_hint.is_some() || selection.row_limit.is_some());
         let source = |matchers| -> RunStream {
-            let (store, deletions) = (self.store.clone(), deletions.cloned());
+            let store = self.store.clone();
+            let deletions = deletions.cloned();
             let part = Selection { matchers, ..selection.clone() };
             let start = move || match deletions {
                 Some(deletions) => store.select_remaining(part, deletions),

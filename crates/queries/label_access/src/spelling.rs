@@ -40,7 +40,8 @@ pub fn alias(name: &str) -> Option<&'static str> {
 /// Returns the labels that stand for `name` in streams of `signal`, in the order of precedence. Span attributes that are not strings have a
 /// type suffix after these names.
 pub fn stored_names(signal: Signal, name: &str) -> Vec<String> {
-    let (written, plain) = (name.strip_prefix(RESOURCE).unwrap_or(name), label_name(name));
+    let written = name.strip_prefix(RESOURCE).unwrap_or(name);
+    let plain = label_name(name);
     let aliases = ALIASES.iter().find(|aliases| aliases.contains(&plain.as_str()));
     let alias = alias(&plain);
     let mut names = match (signal, aliases) {
@@ -75,7 +76,8 @@ pub fn alternatives(signal: Signal, matcher: &Matcher) -> Result<Vec<Conjunction
         }
     }
     // The first spelling that a stream has decides, so that no stream belongs to two teams.
-    let (mut alternatives, mut missing) = (Vec::new(), Vec::new());
+    let mut alternatives = Vec::new();
+    let mut missing = Vec::new();
     for (label, may_match) in labels {
         if may_match {
             alternatives.push([&[renamed(matcher, &label)], missing.as_slice()].concat());

@@ -81,10 +81,12 @@ fn rows(runs: &[Run]) -> Vec<(Labels, i64)> {
 
 #[tokio::test]
 async fn the_view_equals_a_filter_on_all_streams() {
-    let (mut random, mut merged, mut rejected) = (StdRng::seed_from_u64(1), 0, 0);
+    let mut random = StdRng::seed_from_u64(1);
+    let mut merged = 0;
+    let mut rejected = 0;
     for (case, signal) in (0..450).zip(Signal::ALL.into_iter().cycle()) {
-        let (store, mut batch) =
-            (MemoryStore::new().shuffled(case), BatchBuilder::new(Tenant::single(), signal, 0));
+        let store = MemoryStore::new().shuffled(case);
+        let mut batch = BatchBuilder::new(Tenant::single(), signal, 0);
         for labels in random_streams(&mut random, signal) {
             let times = BTreeSet::from_iter((0..4).map(|_| random.random_range(0..100)));
             batch.add_rows(
@@ -141,10 +143,12 @@ async fn the_view_equals_a_filter_on_all_streams() {
 
 #[test]
 fn operations_on_policies_are_those_on_sets_of_streams() {
-    let (mut random, mut included) = (StdRng::seed_from_u64(2), 0);
+    let mut random = StdRng::seed_from_u64(2);
+    let mut included = 0;
     for _ in 0..300 {
         let (Ok(one), Ok(other)) = (random_policy(&mut random), random_policy(&mut random)) else { continue };
-        let (both, either) = (one.intersect(&other).unwrap(), one.union(&other));
+        let both = one.intersect(&other).unwrap();
+        let either = one.union(&other);
         assert!(
             one.includes(&both) && other.includes(&both) && either.includes(&one) && either.includes(&other)
         );
@@ -195,8 +199,8 @@ fn an_edge_between_teams_needs_both_ends() {
 
 #[test]
 fn no_selector_permits_the_streams_about_all_teams() {
-    let (negative, viewer) =
-        (policy(&[r#"{namespace!="bank"}"#]), Policy::unrestricted().without_audit_log());
+    let negative = policy(&[r#"{namespace!="bank"}"#]);
+    let viewer = Policy::unrestricted().without_audit_log();
     for job in ["audit", "alerts", "notifications", "failed-notifications", "held-notifications", "server"] {
         let value = format!("trefoil/{job}");
         assert_eq!(permits(&negative, Signal::Line, &[("job", &value)]), job == "server");
@@ -280,7 +284,8 @@ async fn store(tenant: Tenant, jobs: &[&str]) -> Arc<dyn Select> {
 
 /// The jobs that `selection` finds, after checking that all kinds of reads agree on them.
 async fn jobs(view: &dyn Select, selection: Selection) -> Vec<String> {
-    let (query, none) = (|| selection.stream_query(), || model::Deletions::from([]));
+    let query = || selection.stream_query();
+    let none = || model::Deletions::from([]);
     let jobs = view.label_values(query(), "job").await.unwrap();
     let counts = [
         view.select(selection.clone()).try_collect::<Vec<_>>().await.unwrap().len(),
@@ -297,7 +302,8 @@ async fn jobs(view: &dyn Select, selection: Selection) -> Vec<String> {
 #[tokio::test]
 async fn own_streams_are_read_only_if_they_are_named_and_permitted() {
     let store = store(Tenant::single(), &["shop", "trefoil/alerts", "trefoil/audit"]).await;
-    let (any, named) = (r#"{job=~".+"}"#, r#"{job=~"trefoil/.+"}"#);
+    let any = r#"{job=~".+"}"#;
+    let named = r#"{job=~"trefoil/.+"}"#;
     let select = |selector| Selection { matchers: matchers(selector), ..selection(Signal::Line) };
     for (policy, own) in [
         (Policy::unrestricted(), &["trefoil/alerts", "trefoil/audit"][..]),
@@ -399,7 +405,8 @@ fn plain_relations_to_matchers_are_recognised() {
         (&[r#"{t="a"}"#, r#"{t="b"}"#], r#"{t="a"}"#, [true, true, false]),
         (&[r#"{"resource.t.u"="a"}"#], r#"{t_u="a"}"#, [true, true, true]),
     ] {
-        let (policy, matchers) = (policy(selectors), matchers(selector));
+        let policy = policy(selectors);
+        let matchers = matchers(selector);
         let found = [policy.overlaps(&matchers), policy.covers(&matchers), policy.is_within(&matchers)];
         assert_eq!(found, [overlaps, covers, is_within], "{selectors:?} {selector}");
         assert!(policy.is_within(&[]));

@@ -107,7 +107,8 @@ pub struct Field {
 /// # Errors
 /// Errors of [`for_each_field`]; [`base::ErrorKind::Limit`] if the distinct values exceed `budget`.
 pub fn fields(streams: &[ResultStream], limit: usize, budget: &ByteBudget) -> Result<Vec<Field>> {
-    let (mut fields, mut lease) = (IndexMap::<String, FieldStats>::new(), budget.lease(0)?);
+    let mut fields = IndexMap::<String, FieldStats>::new();
+    let mut lease = budget.lease(0)?;
     for_each_field(streams, |(name, value), parser, line| {
         let is_full = fields.len() >= limit;
         let stats = match fields.get_mut(name) {
@@ -132,7 +133,8 @@ pub fn field_values(
     limit: usize,
     budget: &ByteBudget,
 ) -> Result<Vec<String>> {
-    let (mut values, mut lease) = (BTreeSet::new(), budget.lease(0)?);
+    let mut values = BTreeSet::new();
+    let mut lease = budget.lease(0)?;
     for_each_field(streams, |(label, value), _, _| {
         if label == name && values.len() < limit && !values.contains(value) {
             lease.grow(TEXT_BYTES + value.len() as u64)?;

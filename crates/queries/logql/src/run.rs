@@ -72,7 +72,8 @@ impl LogEngine {
                 }
                 (_, Some(start_ns)) => limits::line_range(start_ns, query.end_ns),
             };
-            let (plan, query) = (&plan, &query);
+            let plan = &plan;
+            let query = &query;
             let evaluate =
                 |context| async move { evaluate_range(&context, plan, query, start_ns, started).await };
             Ok(context.in_attempts(read_range, evaluate).await?.with_warnings(warnings))
@@ -126,7 +127,8 @@ impl LogEngine {
             if !is_in_lookback {
                 return context.outcome(QueryResult::Vector(Vec::new()), started);
             }
-            let (plan, steps) = (&plan, Steps::instant(ts_ns));
+            let plan = &plan;
+            let steps = Steps::instant(ts_ns);
             let evaluate = |context| async move {
                 let answer = match metric_query::evaluate(&context, plan, steps, true).await? {
                     Operand::Scalar(value) => QueryResult::Scalar { ts_ns, value },

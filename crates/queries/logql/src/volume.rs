@@ -31,7 +31,9 @@ pub struct IndexStats {
 
 /// Estimates the size of `streams` in `range`.
 pub fn index_stats(streams: &[StreamStats], range: TimeRange) -> IndexStats {
-    let (mut stats, mut rows, mut bytes) = (IndexStats::default(), 0.0, 0.0);
+    let mut stats = IndexStats::default();
+    let mut rows = 0.0;
+    let mut bytes = 0.0;
     for stream in streams {
         let overlapping: Vec<_> =
             stream.runs.iter().filter(|run| range.overlaps(run.min_ns, run.max_ns)).collect();

@@ -117,7 +117,8 @@ fn is_open_at_one_end(parts: &[&Ast]) -> bool {
 /// Applies `test` to the consecutive parts of each alternative of `regex`.
 fn test_alternatives(regex: &str, test: fn(&[&Ast]) -> bool) -> Vec<bool> {
     let Ok(whole) = Parser::new().parse(regex) else { return Vec::new() };
-    let (mut results, mut open) = (Vec::new(), vec![&whole]);
+    let mut results = Vec::new();
+    let mut open = vec![&whole];
     while let Some(ast) = open.pop() {
         let parts = if let Ast::Concat(concat) = ast { &concat.asts } else { std::slice::from_ref(ast) };
         let parts =

@@ -112,7 +112,8 @@ proptest! {
         paste in any::<prop::sample::Index>(),
         noise in r#"[{}()\[\]|=!~<>,"`#a5. -]{0,3}"#,
     ) {
-        let (head, tail) = (print(&expr), print(&other));
+        let head = print(&expr);
+        let tail = print(&other);
         let head: String = head.chars().take(cut.index(head.len() + 1)).collect();
         let tail: String = tail.chars().skip(paste.index(tail.len() + 1)).collect();
         if let Ok(expr) = parse(&format!("{head}{noise}{tail}")) {

@@ -211,8 +211,10 @@ fn histogram(text: &str) -> Result<Stored> {
     let inner = text.trim().strip_prefix("{{").and_then(|text| text.strip_suffix("}}"));
     let mut rest = inner.ok_or_else(|| Error::invalid(format!("not a histogram: {text}")))?.trim();
     let mut value = Stored::default();
-    let (mut offset, mut n_offset) = (0, 0);
-    let (mut buckets, mut n_buckets) = (Vec::new(), Vec::new());
+    let mut offset = 0;
+    let mut n_offset = 0;
+    let mut buckets = Vec::new();
+    let mut n_buckets = Vec::new();
     while let Some((key, after)) = rest.split_once(':') {
         let (word, list, after) = match after.strip_prefix('[') {
             Some(after) => {

@@ -73,7 +73,8 @@ impl Checker<'_> {
     }
 
     fn wrong_type(&self, at: Span, expected: ValueType, actual: ValueType, context: Context) -> Error {
-        let (expected, actual) = (expected.documented_name(), actual.documented_name());
+        let expected = expected.documented_name();
+        let actual = actual.documented_name();
         self.error(at, &format!("expected type {expected} in {context}, got {actual}"))
     }
 
@@ -90,7 +91,8 @@ impl Checker<'_> {
         };
         match others.iter().find(|matcher| matcher.name == METRIC_NAME) {
             Some(second) => {
-                let (name, second) = (go::quote(&name.value), go::quote(&second.value));
+                let name = go::quote(&name.value);
+                let second = go::quote(&second.value);
                 let message = format!("metric name must not be set twice: {name} or {second}");
                 Err(self.error(selector.span, &message))
             }
@@ -135,7 +137,8 @@ impl Checker<'_> {
 
     fn call(&self, call: &mut Call) -> Result<ValueType> {
         self.number_of_arguments(call)?;
-        let (signature, context) = (call.function.signature(), Context::Call(call.function));
+        let signature = call.function.signature();
+        let context = Context::Call(call.function);
         let mut checked = None;
         if let (Function::Info, Some(arg)) = (call.function, call.args.get(1)) {
             self.label_selector(arg, call.span, context)?;
@@ -151,7 +154,9 @@ impl Checker<'_> {
 
     fn number_of_arguments(&self, call: &Call) -> Result<()> {
         let signature = call.function.signature();
-        let (actual, min_args, max_args) = (call.args.len(), signature.min_args(), signature.max_args());
+        let actual = call.args.len();
+        let min_args = signature.min_args();
+        let max_args = signature.max_args();
         let (bound, expected) = match max_args {
             Some(max_args) if max_args == min_args && actual != min_args => ("", min_args),
             _ if actual < min_args => ("at least ", min_args),
@@ -185,7 +190,8 @@ impl Checker<'_> {
 
     /// Checks the operator of `binary` between operands of the types `left` and `right`, and returns its type.
     fn operator(&self, binary: &mut Binary, left: ValueType, right: ValueType) -> Result<ValueType> {
-        let (op, at) = (binary.op, binary.op_span);
+        let op = binary.op;
+        let at = binary.op_span;
         if binary.return_bool && !op.is_comparison() {
             return Err(self.error(at, "bool modifier can only be used on comparison operators"));
         }

@@ -63,7 +63,8 @@ fn unary(unary: &Unary, level: usize) -> String {
 }
 
 fn paren(paren: &Paren, level: usize) -> String {
-    let (indent, inner) = (indent(level), lines(&paren.expr, level + 1));
+    let indent = indent(level);
+    let inner = lines(&paren.expr, level + 1);
     format!("{indent}(\n{inner}\n{indent})")
 }
 
@@ -73,7 +74,8 @@ fn subquery(subquery: &Subquery, level: usize) -> String {
 
 fn call(call: &Call, level: usize) -> String {
     let args: Vec<String> = call.args.iter().map(|arg| lines(arg, level + 1)).collect();
-    let (indent, name) = (indent(level), call.function.signature().name);
+    let indent = indent(level);
+    let name = call.function.signature().name;
     format!("{indent}{name}(\n{}\n{indent})", args.join(",\n"))
 }
 
@@ -81,7 +83,8 @@ fn aggregation(aggregation: &Aggregation, level: usize) -> String {
     let parameter = aggregation.parameter.as_ref();
     let parameter = parameter.map_or_else(String::new, |parameter| lines(parameter, level + 1) + ",\n");
     let head = AggregationHead(aggregation.op, aggregation.grouping.as_ref());
-    let (indent, inner) = (indent(level), lines(&aggregation.inner, level + 1));
+    let indent = indent(level);
+    let inner = lines(&aggregation.inner, level + 1);
     format!("{indent}{head}(\n{parameter}{inner}\n{indent})")
 }
 

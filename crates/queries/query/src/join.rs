@@ -53,7 +53,8 @@ pub fn check(language: Language, text: &str) -> Result<()> {
 }
 
 fn check_joined(query: &JoinedQuery) -> Result<()> {
-    let (mut waiting, mut count) = (vec![query.clone()], 0);
+    let mut waiting = vec![query.clone()];
+    let mut count = 0;
     while let Some(next) = waiting.pop() {
         count += 1;
         if count > JOINED_QUERIES_MAX {
@@ -269,9 +270,12 @@ impl Stores {
                 "it selects lines and has no value; count them, as in rate({…} [5m])",
             ));
         }
-        let (engine, limits, now_ns) = (self.logs_within(scope), inner_limits(scope), self.clock.now_ns());
+        let engine = self.logs_within(scope);
+        let limits = inner_limits(scope);
+        let now_ns = self.clock.now_ns();
         let outcome = if steps.start_ns == steps.end_ns {
-            let (tenants, query) = (scope.tenants.to_vec(), text.to_owned());
+            let tenants = scope.tenants.to_vec();
+            let query = text.to_owned();
             let query = InstantQuery { tenants, query, time_ns: steps.start_ns, partial: None, now_ns };
             engine.instant(query, &limits).await?
         } else {

@@ -79,8 +79,9 @@ impl CountingStore {
         config.common.path_prefix = folder.join(signal.name()).display().to_string();
         config.compactor.compaction_interval = Period(0);
         (config.tuning.tick, config.tuning.append_timeout) = (Period::seconds(600), Period::seconds(600));
-        let (registry, limits, clock) =
-            (Registry::default(), Limits::default().fixed(), Clock::manual(END_NS));
+        let registry = Registry::default();
+        let limits = Limits::default().fixed();
+        let clock = Clock::manual(END_NS);
         let bucket = bucket::Bucket::open(&config, &registry).unwrap();
         let shared = SharedResources::new(Arc::new(config), bucket, limits, clock, registry, Pool::inline());
         let store = Store::open(signal, shared).await.unwrap();
@@ -92,8 +93,8 @@ impl CountingStore {
         let region = Region::new(ALLOCATOR);
         work.await.unwrap();
         let heap = region.change();
-        let (read_bytes, rows) =
-            (self.stats.fetched_bytes.swap(0, Relaxed), self.whole_rows.swap(0, Relaxed));
+        let read_bytes = self.stats.fetched_bytes.swap(0, Relaxed);
+        let rows = self.whole_rows.swap(0, Relaxed);
         [
             read_bytes / 1000,
             rows,
@@ -110,7 +111,8 @@ fn batch(numbers: impl Iterator<Item = u64> + Clone) -> Batch {
         for number in numbers.clone() {
             let id = (number * number).wrapping_mul(0x9e37_79b9_7f4a_7c15);
             let (status, level) = if id % 47 == 0 { (500, "error") } else { (200, "info") };
-            let (ms, path) = ((id % 99_991) as f64 / 100.0, id % 13);
+            let ms = (id % 99_991) as f64 / 100.0;
+            let path = id % 13;
             let text = match app {
                 "json" => format!(
                     r#"{{"id":"{id:016x}","http":{{"path":"/shop/{path}","status":{status}}},"ms":{ms}}}"#
@@ -135,7 +137,8 @@ async fn write(folder: &Path) -> Vec<Costs> {
     let is_early = |number: &u64| *number + 1000 * (number % 2) < LINES / 2;
     store.append(batch((0..LINES).filter(is_early))).await.unwrap();
     store.flush(None).await.unwrap();
-    let (large, small) = (batch((0..LINES - 5).filter(|number| !is_early(number))), batch(LINES - 5..LINES));
+    let large = batch((0..LINES - 5).filter(|number| !is_early(number)));
+    let small = batch(LINES - 5..LINES);
     let costs = vec![
         counting.measure(store.append(large)).await,
         counting.measure(store.append(small)).await,
@@ -183,7 +186,8 @@ fn samples() -> Batch {
             batch.add_row(RowRef { ts_ns, body: &body, metadata: LabelsRef::EMPTY });
         }
         let le = if series % 10 == 9 { "+Inf".to_owned() } else { (series % 10).to_string() };
-        let (job, instance) = ((series / 100).to_string(), (series / 10).to_string());
+        let job = (series / 100).to_string();
+        let instance = (series / 10).to_string();
         let labels = [("__name__", "latency_bucket"), ("instance", &instance), ("job", &job), ("le", &le)];
         batch.end_stream(Labels::from_pairs(labels).as_ref());
     }
@@ -218,11 +222,14 @@ async fn query_cold(folder: &Path, work: &str) -> Costs {
 const STEPS: Steps = Steps { start_ns: START_NS, end_ns: END_NS, step_ns: 60 * SECOND_NS };
 
 async fn query_spans(counting: &Arc<CountingStore>, query: &str) -> Costs {
-    let (engine, limits) = (TraceEngine::new(counting.clone(), Pool::inline()), Limits::default());
-    let (tenants, range) = (vec![Tenant::single()], TimeRange::new(START_NS, END_NS));
+    let engine = TraceEngine::new(counting.clone(), Pool::inline());
+    let limits = Limits::default();
+    let tenants = vec![Tenant::single()];
+    let range = TimeRange::new(START_NS, END_NS);
     match query::traceql::parse(query).unwrap().expr {
         Expr::Spans(pipeline) => {
-            let (duration_ns, completeness) = (0..=i64::MAX, Completeness::REQUIRED);
+            let duration_ns = 0..=i64::MAX;
+            let completeness = Completeness::REQUIRED;
             let search = SearchRequest {
                 tenants,
                 pipeline,
@@ -273,7 +280,8 @@ async fn query_lines(counting: &Arc<CountingStore>, query: &str) -> Costs {
         partial: None,
         now_ns: END_NS,
     };
-    let (engine, limits) = (LogEngine::new(counting.clone(), Pool::inline()), Limits::default());
+    let engine = LogEngine::new(counting.clone(), Pool::inline());
+    let limits = Limits::default();
     counting.measure(engine.range(request, &limits)).await
 }
 

@@ -67,7 +67,8 @@ pub fn time_slices(range: TimeRange, slice_ns: i64) -> Vec<TimeRange> {
     }
     let factor = (range.end_ns.abs_diff(range.start_ns) / slice_ns.unsigned_abs()).div_ceil(SLICES_MAX);
     let slice_ns = slice_ns.saturating_mul(i64::try_from(factor).unwrap_or(i64::MAX));
-    let (mut slices, mut start_ns) = (Vec::new(), range.start_ns);
+    let mut slices = Vec::new();
+    let mut start_ns = range.start_ns;
     while start_ns < range.end_ns {
         let end_ns = start_ns.saturating_add(slice_ns - start_ns.rem_euclid(slice_ns)).min(range.end_ns);
         slices.push(TimeRange::new(start_ns, end_ns));

@@ -187,7 +187,8 @@ impl TraceEngine {
             let fetcher = self.fetcher(tenants, limits);
             let range = near.map_or(TimeRange::ALL, surroundings);
             let batch = fetcher.traces(&[id], range, &NeededColumns::all()).await?;
-            let (partial, held_bytes) = (batch.partial.clone(), batch.held_bytes());
+            let partial = batch.partial.clone();
+            let held_bytes = batch.held_bytes();
             let evaluate = move |_, spans: &[OriginSpan<'_>]| {
                 if !overlaps(spans, range) {
                     return Default::default();

@@ -33,7 +33,8 @@ fn compute(op: Arithmetic, left: &Literal, right: &Literal) -> Option<Literal> {
             return Some(Literal::Int(result));
         }
     }
-    let (x, y) = (float(left)?, float(right)?);
+    let x = float(left)?;
+    let y = float(right)?;
     let result = match op {
         Arithmetic::Add => x + y,
         Arithmetic::Sub => x - y,

@@ -116,7 +116,8 @@ fn unfinished_filter(text: &str) -> Option<FieldExpr> {
 
 /// Returns the tokens before the first error.
 fn tokens(text: &str) -> Vec<TokenEnd<'_>> {
-    let (mut tokens, mut lexer) = (Vec::new(), Lexer::new(text));
+    let mut tokens = Vec::new();
+    let mut lexer = Lexer::new(text);
     while let Ok(token) = lexer.next_token() {
         if token == Token::End {
             break;
@@ -136,7 +137,10 @@ fn joined_conditions(
 ) -> Option<FieldExpr> {
     // `operator` precedes the current part, `open` counts unclosed parentheses, and `first` is the index of
     // the part's first token. The extra round after the last token ends the last part.
-    let (mut joined, mut operator, mut open, mut first) = (None, Word::And, 0usize, 0);
+    let mut joined = None;
+    let mut operator = Word::And;
+    let mut open = 0usize;
+    let mut first = 0;
     for at in 0..=tokens.len() {
         let word = match tokens.get(at) {
             Some((Token::Word(word), _)) => Some(*word),

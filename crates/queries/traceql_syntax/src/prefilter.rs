@@ -140,7 +140,8 @@ fn any_of(filters: Vec<Vec<Prefilter>>) -> Vec<Prefilter> {
 fn conjunctions(expr: &FieldExpr) -> Vec<Conjunction> {
     match expr {
         FieldExpr::Binary(binary) if binary.op == FieldOp::And => {
-            let (left, right) = (conjunctions(&binary.left), conjunctions(&binary.right));
+            let left = conjunctions(&binary.left);
+            let right = conjunctions(&binary.right);
             // Ignoring one side of `&&` only lets more spans pass.
             if left.len() * right.len() > PREFILTERS_MAX {
                 return left;
@@ -174,7 +175,8 @@ fn conjunctions(expr: &FieldExpr) -> Vec<Conjunction> {
 
 /// The operands of a chain of `||`.
 fn alternatives(expr: &FieldExpr) -> Vec<&FieldExpr> {
-    let (mut found, mut open) = (Vec::new(), vec![expr]);
+    let mut found = Vec::new();
+    let mut open = vec![expr];
     while let Some(expr) = open.pop() {
         match expr {
             FieldExpr::Binary(binary) if binary.op == FieldOp::Or => {
@@ -191,7 +193,8 @@ fn alternatives(expr: &FieldExpr) -> Vec<&FieldExpr> {
 /// chains for a choice of values.
 fn merge_values(either: Vec<Conjunction>) -> Vec<Conjunction> {
     let mut merged: Vec<Conjunction> = Vec::new();
-    let (mut of_streams, mut of_rows) = (ValuesByLabel::new(), ValuesByLabel::new());
+    let mut of_streams = ValuesByLabel::new();
+    let mut of_rows = ValuesByLabel::new();
     for conjunction in &either {
         let (values, matcher) = match conjunction.as_slice() {
             [StorageCondition::Stream(matcher)] if matcher.op == MatchOp::Equal => (&mut of_streams, matcher),

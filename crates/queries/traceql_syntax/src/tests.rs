@@ -109,7 +109,8 @@ proptest! {
         paste in any::<prop::sample::Index>(),
         noise in r#"[{}()|=!~<>,"`a5. -]{0,3}"#,
     ) {
-        let (head, tail) = (print(&query), print(&other));
+        let head = print(&query);
+        let tail = print(&other);
         let head: String = head.chars().take(cut.index(head.len() + 1)).collect();
         let tail: String = tail.chars().skip(paste.index(tail.len() + 1)).collect();
         let text = format!("{head}{noise}{tail}");

@@ -79,7 +79,8 @@ pub fn read(
     };
     let Some(audit) = context.access().audit.clone() else { return answer(request) };
     let (mut parts, body) = request.into_parts();
-    let (entry, summary) = (entry(&parts, context, kind, Permission::Read), ParamsSummary::default());
+    let entry = entry(&parts, context, kind, Permission::Read);
+    let summary = ParamsSummary::default();
     parts.extensions.insert(summary.clone());
     let response = answer(Request::from_parts(parts, body));
     Box::pin(async move {

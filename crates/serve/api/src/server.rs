@@ -123,7 +123,8 @@ impl Server {
             let is_open = port != 0 && port_of(&receiver.endpoint) != Some(port);
             is_open.then(|| listen::address(host, port))
         };
-        let (otlp_grpc, otlp_http) = (router::otlp_grpc(&context), router::otlp_http(&context));
+        let otlp_grpc = router::otlp_grpc(&context);
+        let otlp_http = router::otlp_http(&context);
         for (name, address, router, tls) in [
             ("otlp-grpc", otlp_port(&otlp.grpc, config.otlp_grpc_port), otlp_grpc.clone(), &grpc_tls),
             ("otlp-grpc", at_endpoint(&otlp.grpc), otlp_grpc.clone(), &grpc_tls),
@@ -370,7 +371,8 @@ async fn accept(
         match listener.socket.accept().await {
             Ok((stream, client)) => {
                 let client = listen::canonical(client);
-                let (tls, router) = (listener.tls.clone(), listener.router.clone());
+                let tls = listener.tls.clone();
+                let router = listener.router.clone();
                 let entrance = (listener.name == MAIN_PORT).then_some(Entrance::MainPort);
                 let watcher = graceful.watcher();
                 base::task::spawn_job("connection", async move {

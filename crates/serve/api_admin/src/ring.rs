@@ -54,7 +54,8 @@ pub const RINGS: [(&str, Role); 11] = [
 
 /// `GET /memberlist`
 pub async fn members(_: Administrator, State(context): State<Context>) -> Response {
-    let (members, addresses) = (context.cluster().members(), context.cluster().join_addresses());
+    let members = context.cluster().members();
+    let addresses = context.cluster().join_addresses();
     page("Members", &(member_table(&members) + &address_table(&addresses)))
 }
 
@@ -161,8 +162,9 @@ fn member_table(members: &[MemberInfo]) -> String {
 fn maintenance_table(reports: &[MaintenanceReport], members: &[MemberInfo]) -> String {
     let mut table = "<h2>Maintenance</h2><table><tr><th>Signal<th>Compactor<th>Days, for each tenant<th>Backlog, in jobs</tr>".to_owned();
     for MaintenanceReport { node, signal, is_leader, days, backlog } in reports {
-        let (signal, node, leader) =
-            (escape(signal), escape(node), if *is_leader { " (leader)" } else { "" });
+        let signal = escape(signal);
+        let node = escape(node);
+        let leader = if *is_leader { " (leader)" } else { "" };
         let _ = write!(table, "<tr><td>{signal}<td>{node}{leader}<td>{days}<td>{backlog}</tr>");
     }
     for member in members.iter().filter(|member| !reports.iter().any(|report| report.node == member.name)) {

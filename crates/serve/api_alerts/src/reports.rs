@@ -75,7 +75,8 @@ fn parse(config: &Config) -> Result<Vec<Report>> {
             return Err(Error::invalid("set reports.token_file to a file with a token that may read it"));
         }
         check_separate_tokens(config, &own.tenant, &[])?;
-        let (weekdays, location) = (own.weekdays.clone(), own.location.clone());
+        let weekdays = own.weekdays.clone();
+        let location = own.location.clone();
         let times =
             RepetitionConfig { weekdays, start_time: own.at.clone(), end_time: own.at.clone(), location };
         Ok(Report { config: own.clone(), tenant: Tenant::new(&own.tenant)?, times: times.try_into()? })
@@ -120,7 +121,8 @@ fn check_separate_tokens(config: &Config, tenant: &str, tokens: &[ListedToken]) 
 /// Reads the token used to render `report`. If `reports.token_file` is a directory, it holds one token file per receiver.
 fn read_token(context: &Context, report: &Report) -> Result<String> {
     let config = &context.reloaded_config();
-    let (token, path) = (config.reports.token.reveal(), &config.reports.token_file);
+    let token = config.reports.token.reveal();
+    let path = &config.reports.token_file;
     check_separate_tokens(config, report.tenant.as_str(), &context.access().tokens.list())?;
     if std::path::Path::new(path).is_dir() {
         network::secret("", &format!("{path}/{}", report.config.receiver))
@@ -161,7 +163,8 @@ pub fn start(context: &Context, url: &str) -> Result<()> {
     let prefix = context.config().server.http_path_prefix.trim_end_matches('/');
     context.reports().url.get_or_init(|| format!("{url}{prefix}"));
     for report in parse(context.config())? {
-        let (context, report) = (context.clone(), Arc::new(report));
+        let context = context.clone();
+        let report = Arc::new(report);
         base::task::spawn_restarting("report", move || send_on_time(context.clone(), report.clone()));
     }
     Ok(())
@@ -170,7 +173,8 @@ pub fn start(context: &Context, url: &str) -> Result<()> {
 /// Sends `report` whenever its scheduled time falls between two ticks, and maintains the warning about a
 /// missing receiver. Never returns.
 async fn send_on_time(context: Context, report: Arc<Report>) {
-    let (mut looked_ns, mut was_wrong) = (context.clock().now_ns(), false);
+    let mut looked_ns = context.clock().now_ns();
+    let mut was_wrong = false;
     let ReportConfig { dashboard, receiver, .. } = &report.config;
     loop {
         tokio::time::sleep(TICK).await;
@@ -194,7 +198,8 @@ async fn send_on_time(context: Context, report: Arc<Report>) {
         if !is_due || !is_sender {
             continue;
         }
-        let (context, report) = (&context, &report);
+        let context = &context;
+        let report = &report;
         let attempts = retry(Backoff::new(RETRY_PAUSE, RETRY_PAUSE), |attempt| async move {
             let Err(error) = send(context, report).await else { return Attempt::Last(()) };
             tracing::error!(board = report.config.dashboard, attempt, %error, "a dashboard report was not sent by email");
@@ -259,7 +264,8 @@ fn page_url(server_url: &str, report: &Report) -> String {
 
 /// Draws and sends a report. Returns the answer of the mail server.
 async fn send(context: &Context, report: &Report) -> Result<String> {
-    let (config, own) = (context.config(), &report.config);
+    let config = context.config();
+    let own = &report.config;
     let token = read_token(context, report)?;
     check_tenant(context, &report.tenant, &token).await?;
     let service = context
@@ -373,7 +379,9 @@ mod tests {
         let error = |change: fn(&mut Config)| {
             let mut config = Config::for_tests();
             config.reports.chromium = "chromium".to_owned();
-            let (dashboard, receiver, at) = ("shop".to_owned(), "anna".to_owned(), "08:00".to_owned());
+            let dashboard = "shop".to_owned();
+            let receiver = "anna".to_owned();
+            let at = "08:00".to_owned();
             config.reports.dashboards.push(ReportConfig {
                 dashboard,
                 receiver,
@@ -391,7 +399,8 @@ mod tests {
         assert!(error(|config| config.trefoil.require_token = true).contains("reports.token_file"));
         assert!(error(|config| config.reports.dashboards[0].at = "noon".to_owned()).contains("noon"));
         let with_team = error(|config| {
-            let (role, hide) = ("editor".to_owned(), vec!["mail".to_owned()]);
+            let role = "editor".to_owned();
+            let hide = vec!["mail".to_owned()];
             config.trefoil.role_bindings.push(RoleBindingConfig { role, hide, ..Default::default() });
             config.reports.token_file = "Cargo.toml".to_owned();
         });

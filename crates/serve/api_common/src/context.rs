@@ -103,8 +103,8 @@ pub struct Core {
 impl Core {
     /// Creates a core that shares nothing with other components. The limits in `config` apply to all tenants.
     pub fn new(config: Arc<Config>, stores: PerSignal<SignalStore>, pool: Pool, clock: Clock) -> Self {
-        let (limits, registry): (TenantLimits, _) =
-            (config.limits_config.clone().fixed(), Registry::default());
+        let limits: TenantLimits = config.limits_config.clone().fixed();
+        let registry = Registry::default();
         let query_memory = query_memory(&config);
         Self {
             delta_sums: stores.metrics.delta_sums(&limits, &query_memory, &pool),

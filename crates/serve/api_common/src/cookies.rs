@@ -60,7 +60,8 @@ impl<'a> Cookie<'a> {
 
     /// Removes the oldest cookies of unfinished sign-ins beyond [`FLOW_BYTES_MAX`]. Browsers send the oldest first.
     pub fn remove_old_flows(config: &'a Config, request: &HeaderMap, response: &mut HeaderMap) {
-        let (prefix, mut bytes) = (Self::flow(config, "").name, 0);
+        let prefix = Self::flow(config, "").name;
+        let mut bytes = 0;
         for (name, value) in pairs(request).rev() {
             let Some(state) = name.strip_prefix(&prefix) else { continue };
             bytes += name.len() + value.len();

@@ -25,7 +25,8 @@ impl Context {
         tenants: &Tenants,
         missing: &MissingData,
     ) -> HttpResult<TenantDashboards> {
-        let (tenant, integrations) = (tenants.single()?, IntegrationDashboards::new(self, tenants, missing)?);
+        let tenant = tenants.single()?;
+        let integrations = IntegrationDashboards::new(self, tenants, missing)?;
         let no_store = || HttpError::new(StatusCode::NOT_IMPLEMENTED, "this server stores no documents");
         let store = self.services().dashboards.as_ref().ok_or_else(no_store)?;
         let documents = store

@@ -44,7 +44,8 @@ impl ListReply {
         mut items: impl Iterator<Item = T> + Send + 'static,
         close: impl Into<String>,
     ) -> HttpResult {
-        let (mut open, close) = (Some(open.into()), close.into());
+        let mut open = Some(open.into());
+        let close = close.into();
         let write = move |buffer: &mut Vec<u8>| {
             let separator = open.take().map_or(&b","[..], |open| {
                 buffer.extend_from_slice(open.as_bytes());
@@ -67,7 +68,8 @@ impl ListReply {
         let pieces = stream::try_unfold(Some(write), |write| async {
             let Some(mut write) = write else { return Ok(None) };
             base::task::run_blocking(move || {
-                let (mut piece, mut has_more) = (Vec::new(), true);
+                let mut piece = Vec::new();
+                let mut has_more = true;
                 while has_more && piece.len() < PIECE_BYTES {
                     has_more = write(&mut piece)?;
                 }

@@ -87,9 +87,12 @@ fn with_escaped_query(line: &[u8]) -> Option<Vec<u8>> {
 /// length.
 fn with_query_in_header(line: &[u8]) -> Option<Vec<u8>> {
     let mut parts = line.splitn(4, |byte| *byte == b' ');
-    let (method, target, version) = (parts.next()?, parts.next()?, parts.next()?);
+    let method = parts.next()?;
+    let target = parts.next()?;
+    let version = parts.next()?;
     let query_start = memchr::memchr(b'?', target).filter(|start| *start > 0)?;
-    let (path, query) = (&target[..query_start], &target[query_start + 1..]);
+    let path = &target[..query_start];
+    let query = &target[query_start + 1..];
     // Other targets, such as `host:80`, cannot have a query, and would become valid without it.
     let can_have_query = [&b"/"[..], b"http://", b"https://"].iter().any(|start| path.starts_with(start));
     // A question mark behind `#` belongs to the fragment.
@@ -131,7 +134,8 @@ impl<S> LongQueryStream<S> {
     /// Like [`Self::new`], but moves queries of all lines longer than `plain_line_bytes_max`.
     pub fn with_plain_lines(stream: S, line_bytes_max: usize, plain_line_bytes_max: usize) -> Self {
         let framing = RequestFraming::default();
-        let (line, output) = (Vec::new(), Vec::new());
+        let line = Vec::new();
+        let output = Vec::new();
         Self { stream, framing, line, line_bytes_max, plain_line_bytes_max, output, output_start: 0 }
     }
 

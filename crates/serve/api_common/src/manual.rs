@@ -39,7 +39,8 @@ pub struct Manual(HashMap<&'static str, ManualFile>);
 
 impl Manual {
     pub fn new(files: ManualFiles) -> Self {
-        let (mut pages, mut served) = (BTreeMap::new(), HashMap::new());
+        let mut pages = BTreeMap::new();
+        let mut served = HashMap::new();
         for &(path, content) in files {
             if let Some(page) = path.strip_suffix(".md") {
                 pages.insert(page, String::from_utf8_lossy(content));

@@ -96,7 +96,8 @@ pub fn answer(
 }
 
 fn checked(mut response: Response, reasons: &Reasons) -> Response {
-    let (mut texts, status) = (reasons.partial.reasons(), response.status());
+    let mut texts = reasons.partial.reasons();
+    let status = response.status();
     let is_failure = status.as_u16() >= 400 && status != StatusCode::NOT_FOUND;
     if is_failure {
         return response;

@@ -32,7 +32,8 @@ pub struct Outline(Vec<u8>);
 
 impl Outline {
     pub fn of(text: &str, language: Language) -> Self {
-        let (mut bytes, mut at) = (text.to_ascii_lowercase().into_bytes(), 0);
+        let mut bytes = text.to_ascii_lowercase().into_bytes();
+        let mut at = 0;
         while at < bytes.len() {
             // The length of the opening delimiter, the closing delimiter, and the byte that overwrites the
             // whole string or comment.
@@ -71,7 +72,8 @@ impl Outline {
     /// Replaces each variable in `text` with a duration, a number or a name of the same length, so that a
     /// parser accepts the query and reports positions that are valid in the original.
     pub fn with_placeholders(text: &str, language: Language) -> String {
-        let (Self(bytes), mut result) = (Self::of(text, language), text.to_owned());
+        let Self(bytes) = Self::of(text, language);
+        let mut result = text.to_owned();
         let mut is_in_window = false;
         for (at, byte) in bytes.iter().enumerate() {
             is_in_window = *byte == b'[' || (is_in_window && *byte != b']');
@@ -114,7 +116,8 @@ impl Outline {
 
     /// Splits `place` at the last occurrence of `word` that is outside of brackets. Parentheses around all of `place` are ignored.
     pub fn split(&self, place: &Range<usize>, word: &str) -> Option<[Range<usize>; 2]> {
-        let (part, mut depth) = (self.part(place), 0);
+        let part = self.part(place);
+        let mut depth = 0;
         let is_letter =
             |at: usize| part.get(at).is_some_and(|byte| byte.is_ascii_alphabetic() || *byte == b'_');
         for (at, byte) in part.iter().enumerate().skip(1).rev() {

@@ -90,7 +90,8 @@ impl OwnChanges {
     }
 
     fn of_rules(&self, tenant: &Tenant, is_restricted: bool) -> Vec<RecordedChange> {
-        let (list, mut all) = (self.rules.known(tenant), Vec::new());
+        let list = self.rules.known(tenant);
+        let mut all = Vec::new();
         for rule in list.rules.iter().filter(|rule| !rule.disabled) {
             let ("drop" | "sample" | "relabel", Ok(signal), Ok(matchers)) =
                 (rule.action.as_str(), rule.parse_signal(), rule.stream_matchers())
@@ -135,7 +136,8 @@ impl OwnChanges {
         let describe = |agent: wire::agents::ListedAgent| {
             let host = agent.report.name;
             let name = if is_restricted { "an agent".to_owned() } else { format!("the agent on {host}") };
-            let (at_ns, text) = (agent.reported_ms * MS_NS, format!("{name} stopped reporting"));
+            let at_ns = agent.reported_ms * MS_NS;
+            let text = format!("{name} stopped reporting");
             // A stream that names no host may come from any agent.
             let may_send = move |labels: &Labels| {
                 first_value(labels.as_ref(), &HOST_LABELS)
@@ -173,7 +175,8 @@ impl OwnChanges {
 
     /// Notes that a limit has just rejected data.
     pub(crate) fn add_rejection(&self, tenant: &Tenant, signal: Signal, limit: LimitKind) {
-        let (now_ns, mut all) = (self.clock.now_ns(), self.rejections.lock());
+        let now_ns = self.clock.now_ns();
+        let mut all = self.rejections.lock();
         let newest =
             all.iter_mut().rfind(|one| (one.signal, one.limit) == (signal, limit) && one.tenant == *tenant);
         if let Some(period) = newest.filter(|period| now_ns - period.last_ns < PAUSE_NS_MIN) {

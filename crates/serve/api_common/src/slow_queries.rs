@@ -170,7 +170,8 @@ mod tests {
 
     #[test]
     fn the_slowest_queries_are_kept() {
-        let (queries, tenants) = (SlowQueries::default(), [Tenant::single()]);
+        let queries = SlowQueries::default();
+        let tenants = [Tenant::single()];
         let add = |text: &str, ms: u64, now_ms: i64| {
             queries.add(&tenants, None, "logql", text, Duration::from_millis(ms), now_ms);
         };
@@ -200,7 +201,8 @@ mod tests {
 
     #[test]
     fn a_forgotten_tenant_also_loses_its_queries_of_several_tenants() {
-        let (queries, tenants) = (SlowQueries::default(), ["a", "b"].map(|name| Tenant::new(name).unwrap()));
+        let queries = SlowQueries::default();
+        let tenants = ["a", "b"].map(|name| Tenant::new(name).unwrap());
         for (read, text) in [(&tenants[..1], "a"), (&tenants[1..], "b"), (&tenants[..], "both")] {
             queries.add(read, None, "logql", text, Duration::from_secs(1), 0);
         }
@@ -210,7 +212,8 @@ mod tests {
 
     #[test]
     fn restricted_readers_see_only_the_queries_of_their_policy() {
-        let (queries, tenants) = (SlowQueries::default(), [Tenant::single()]);
+        let queries = SlowQueries::default();
+        let tenants = [Tenant::single()];
         for (restriction, text) in [(None, "a"), (Some(1), "a"), (Some(2), "b")] {
             queries.add(&tenants, restriction, "logql", text, Duration::from_secs(1), 0);
         }

@@ -243,7 +243,8 @@ fn named_ids(request: &Parts) -> HttpResult<Cow<'_, str>> {
 /// ambiguous.
 fn tenants_of_principal(request: &Parts, ids: &str, multi_tenant: bool) -> HttpResult<Tenants> {
     let principal = principal(request)?;
-    let (own, has_all) = (principal.tenants(), principal.has_all_tenants());
+    let own = principal.tenants();
+    let has_all = principal.has_all_tenants();
     if own.is_empty() && !has_all {
         return Err(forbidden(match principal.person() {
             Some(person) if person.groups.is_empty() => format!(
@@ -367,7 +368,8 @@ impl Tenants {
     /// # Errors
     /// 401 without a tenant; 400 for an invalid id; 403 for a tenant that is not the token's.
     pub fn named_by(request: &Parts, context: &Context) -> HttpResult<Self> {
-        let (config, ids) = (context.config(), &*named_ids(request)?);
+        let config = context.config();
+        let ids = &*named_ids(request)?;
         let multi_tenant = config.querier.multi_tenant_queries_enabled;
         match config.tenant_source() {
             TenantSource::Credentials => tenants_of_principal(request, ids, multi_tenant),

@@ -41,7 +41,8 @@ impl TokenWatch {
                 tokio::time::sleep(WATCH_INTERVAL).await;
                 // The check holds locks that all requests share. It runs as its own task, because this future
                 // is not polled while a client has stopped reading, and would then keep these locks.
-                let (sign_in, proof) = (sign_in.clone(), proof.clone());
+                let sign_in = sign_in.clone();
+                let proof = proof.clone();
                 let check =
                     base::task::spawn_job("session_check", async move { sign_in.authenticate(&proof).await });
                 if let Err(rejection) = self.compare(check.await.unwrap_or(Err(Rejection::Unknown))) {

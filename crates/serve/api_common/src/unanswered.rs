@@ -113,7 +113,8 @@ impl<T: Send + 'static> Choices<T> {
             calls.iter().position(|call| call.hash == hash).and_then(|at| calls.remove(at))
         };
         let choice = earlier.map_or_else(|| Arc::new(new.into()), |call| call.choice);
-        let (calls, call) = (self.calls.clone(), Call { hash, began_ns: now_ns, choice: choice.clone() });
+        let calls = self.calls.clone();
+        let call = Call { hash, began_ns: now_ns, choice: choice.clone() };
         delivery.on_failure(move || {
             let mut calls = calls.lock();
             if calls.len() >= CALLS_MAX {

@@ -38,7 +38,8 @@ async fn has_admin_token(context: &Context, request: &Parts) -> bool {
     else {
         return false;
     };
-    let (file, now_ns) = (TokenFile::new(context.config().token_file()), context.clock().now_ns());
+    let file = TokenFile::new(context.config().token_file());
+    let now_ns = context.clock().now_ns();
     let token = base::task::run_blocking(move || file.find(&secret, now_ns)).await;
     token.is_ok_and(|token| token.is_some_and(|token| token.permissions.permit(Permission::Admin)))
 }

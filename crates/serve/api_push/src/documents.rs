@@ -38,13 +38,16 @@ impl DocumentPush {
         repeats_body: bool,
         decode: impl FnOnce(&[u8], &Params, &mut DocumentsBuilder<'_>) -> Result<T, WireError> + Send + 'static,
     ) -> Result<(Self, T), PushError> {
-        let (tenant, (parts, body)) = (tenants?.single()?.clone(), request.into_parts());
+        let tenant = tenants?.single()?.clone();
+        let (parts, body) = request.into_parts();
         let mut upload = Upload::read(context, &tenant, &parts, body).await?;
         let params = Params::parse(parts.uri.query().unwrap_or_default())?;
         let mapping = FieldMapping::new(&upload.limits, &|name| options::get(&params, &parts.headers, name))?
             .received_at(upload.received_ns, &upload.limits);
-        let (repeats, node) = (context.repeats().clone(), context.cluster().position(Role::Distributor));
-        let (now_ns, bytes_max) = (upload.received_ns, upload.decoded_bytes_max() as usize);
+        let repeats = context.repeats().clone();
+        let node = context.cluster().position(Role::Distributor);
+        let now_ns = upload.received_ns;
+        let bytes_max = upload.decoded_bytes_max() as usize;
         let work = move |message: &[u8]| -> Result<(Documents, PendingLines, T), WireError> {
             let mut builder = DocumentsBuilder::new(&mapping, bytes_max);
             let decoded = decode(message, &params, &mut builder)?;
@@ -76,8 +79,8 @@ impl DocumentPush {
                 totals,
             );
             let first = self.documents.rejections.errors().next();
-            let (reason, example) =
-                (LineRejectReason::InvalidDocument, first.map_or("", |(_, one)| &one.reason));
+            let reason = LineRejectReason::InvalidDocument;
+            let example = first.map_or("", |(_, one)| &one.reason);
             let push = self.upload.push(Signal::Line).await?;
             push.note_discard(context.pushes(), Signal::Line, reason.as_str(), totals.lines, example);
         }
@@ -113,7 +116,8 @@ impl DocumentPush {
         let push = self.upload.push(Signal::Line).await?;
         let intake = push.intake.clone();
         let Some(rules) = intake.rules() else { return Ok(rejections) };
-        let (context_of_job, documents) = (context.clone(), self.documents.clone());
+        let context_of_job = context.clone();
+        let documents = self.documents.clone();
         let find = move || -> base::Result<Rejections> {
             for stream in &documents.streams {
                 for line in &stream.lines {

@@ -31,10 +31,12 @@ type DerivedLimits = (Arc<Limits>, bool, Arc<Limits>);
 
 /// Describes what the server does with imports of the tenant.
 pub async fn describe(State(context): State<Context>, tenants: Tenants, request: Parts) -> HttpResult {
-    let (tenant, signal) = (tenants.single()?, signal_of(&request.uri));
+    let tenant = tenants.single()?;
+    let signal = signal_of(&request.uri);
     let push = begin(&context, signal, tenant, Some(&request)).await?;
     let config = context.reloaded_config();
-    let (limits, compactor) = (&*push.limits, &config.compactor);
+    let limits = &*push.limits;
+    let compactor = &config.compactor;
     let mut notes = Vec::new();
     if push.intake.rules().is_some() {
         notes.push(format!("The ingest rules of the tenant {tenant} also apply to imported data."));

@@ -67,7 +67,8 @@ pub async fn query(_: Tenants, params: Params) -> Response {
 }
 
 async fn write(context: &Context, tenants: TenantsResult, request: Request) -> Result<(), PushError> {
-    let (tenants, (parts, body)) = (tenants?, request.into_parts());
+    let tenants = tenants?;
+    let (parts, body) = request.into_parts();
     let mut upload = Upload::read(context, tenants.single()?, &parts, body).await?;
     let options = options(&Params::parse(parts.uri.query().unwrap_or_default())?, &upload)?;
     let write = Arc::new(upload.compute(move |message| Write::decode(message, options)).await??);

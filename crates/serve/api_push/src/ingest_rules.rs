@@ -71,7 +71,8 @@ pub async fn remove(
 }
 
 async fn change(tenants: &Tenants, context: &Context, request: &Parts, edit: Edit) -> HttpResult {
-    let (tenant, expected) = (tenants.single()?, expected_version(request)?);
+    let tenant = tenants.single()?;
+    let expected = expected_version(request)?;
     let author = tenants.principal().map_or("", |principal| principal.name());
     let Some(list) =
         store(context)?.edit(tenant, &edit, expected, author, &context.services().ingest_hash_key()).await?
@@ -106,9 +107,10 @@ fn expected_version(request: &Parts) -> HttpResult<Option<u64>> {
 
 async fn reply(context: &Context, tenant: &Tenant, list: Arc<RuleList>, request: &Parts) -> HttpResult {
     let accept = request.headers.get(header::ACCEPT).and_then(|types| types.to_str().ok());
-    let (wants_yaml, tag) =
-        (accept.is_some_and(|types| types.contains("yaml")), format!("\"{}\"", list.version));
-    let (limits, key) = (context.quotas().limits(tenant), context.services().ingest_hash_key());
+    let wants_yaml = accept.is_some_and(|types| types.contains("yaml"));
+    let tag = format!("\"{}\"", list.version);
+    let limits = context.quotas().limits(tenant);
+    let key = context.services().ingest_hash_key();
     let encode = move || -> HttpResult {
         if wants_yaml {
             list.check_intact()?;

@@ -44,7 +44,8 @@ impl PacketReceiver {
 
 async fn store_packet(context: Context, packet: Bytes) {
     let outcome = async {
-        let (tenant, body) = (Tenant::single(), push_pipeline::body::complete(context.pushes(), packet)?);
+        let tenant = Tenant::single();
+        let body = push_pipeline::body::complete(context.pushes(), packet)?;
         push_pipeline::store(context.pushes(), Signal::Span, &tenant, BodyFormat::PACKET, body, false, None)
             .await
     };

@@ -33,7 +33,8 @@ pub async fn on_owner(State(context): State<Context>, request: Request, next: Ne
     // The node that answers checks the permission, and rejects a request without a single tenant.
     let work =
         Tenants::named_by(&parts, &context).ok().and_then(|tenants| tenants.single().ok().map(work_name));
-    let (cluster, request) = (&**context.cluster(), Request::from_parts(parts, body));
+    let cluster = &**context.cluster();
+    let request = Request::from_parts(parts, body);
     let work = work.filter(|work| !is_answered_here(cluster, Role::Distributor, work, &request));
     let Some(work) = work else { return Ok(with_retry_after(next.run(request).await)) };
     let (parts, body) = request.into_parts();
@@ -55,10 +56,13 @@ pub async fn on_owner(State(context): State<Context>, request: Request, next: Ne
 
 /// Replaces a group with PUT, or some of its metrics with POST.
 pub async fn push(State(context): State<Context>, tenants: Tenants, request: Request) -> HttpResult {
-    let (tenant, (parts, body)) = (tenants.single()?, request.into_parts());
-    let (service, key) = (service(&context)?, grouping_key(&parts.uri)?);
+    let tenant = tenants.single()?;
+    let (parts, body) = request.into_parts();
+    let service = service(&context)?;
+    let key = grouping_key(&parts.uri)?;
     let mut upload = Upload::read(&context, tenant, &parts, body).await.map_err(http_error)?;
-    let (kind, bytes) = (ObjectKind::PushGroup, upload.message.len() as u64);
+    let kind = ObjectKind::PushGroup;
+    let bytes = upload.message.len() as u64;
     context
         .quotas()
         .check(

@@ -53,7 +53,8 @@ pub async fn options() -> Response {
 }
 
 async fn confirm(context: &Context, tenants: TenantsResult, request: Request) -> Result<Response, PushError> {
-    let (tenants, (parts, body)) = (tenants?, request.into_parts());
+    let tenants = tenants?;
+    let (parts, body) = request.into_parts();
     let upload = Upload::read(context, tenants.single()?, &parts, body).await?;
     Ok(json_response(StatusCode::OK, upload.compute(acknowledgements).await??))
 }
@@ -78,7 +79,8 @@ async fn store(
     if push.documents.item_count == 0 {
         return Ok(answer(StatusCode::BAD_REQUEST, NO_DATA, "No data"));
     }
-    let (log_events, now_ns) = (push.documents.item_count - metrics.len(), push.upload.received_ns);
+    let log_events = push.documents.item_count - metrics.len();
+    let now_ns = push.upload.received_ns;
     // Store samples first, because a retry can send them to any node without creating duplicates.
     let mut samples = PushOutcome::default();
     if !metrics.is_empty() {
@@ -94,7 +96,8 @@ async fn store(
     let reasons: Vec<String> =
         of_events.into_iter().chain(samples.error.map(|error| error.message())).collect();
     if !reasons.is_empty() {
-        let (reason, events) = (reasons.join("\n"), rejections.errors().count());
+        let reason = reasons.join("\n");
+        let events = rejections.errors().count();
         if events == log_events && samples.stored == 0 {
             return Err(PushError::bad_request(reason));
         }

@@ -92,7 +92,8 @@ impl Upload {
         &self,
         work: impl FnOnce(&[u8]) -> T + Send + 'static,
     ) -> Result<T, PushError> {
-        let (message, is_short) = (self.message.clone(), self.message.len() <= INLINE_BYTES_MAX);
+        let message = self.message.clone();
+        let is_short = self.message.len() <= INLINE_BYTES_MAX;
         let result = self.context.pool().run_unless_short(is_short, move || work(&message)).await;
         result.map_err(|error| HttpError::from(error).into())
     }
@@ -106,7 +107,8 @@ impl Upload {
         &self,
         decode: impl Fn(&[u8], &mut LineAdmission<'_>) -> Result<T, WireError> + Send + Sync + 'static,
     ) -> Result<(PushOutcome, T), PushError> {
-        let (message, result) = (self.message.clone(), Arc::new(Mutex::new(None)));
+        let message = self.message.clone();
+        let result = Arc::new(Mutex::new(None));
         let slot = result.clone();
         let decoder = Decoder::Lines(Arc::new(move |admission: &mut LineAdmission<'_>| {
             decode(&message, admission).map(|value| *slot.lock() = Some(value))
@@ -122,7 +124,8 @@ impl Upload {
         &self,
         decode: impl Fn(&[u8], &mut dyn SeriesVisitor) -> Result<T, WireError> + Send + Sync + 'static,
     ) -> Result<(PushOutcome, T), PushError> {
-        let (message, result) = (self.message.clone(), Arc::new(Mutex::new(None)));
+        let message = self.message.clone();
+        let result = Arc::new(Mutex::new(None));
         let slot = result.clone();
         let decoder = Decoder::Samples(Arc::new(move |visitor: &mut dyn SeriesVisitor| {
             decode(&message, visitor).map(|value| *slot.lock() = Some(value))

@@ -44,7 +44,8 @@ pub(crate) struct TargetQuery {
 impl TargetQuery {
     /// Reads `scrapePool`, `health`, `search` and `limit`.
     pub fn parse(params: &Params) -> HttpResult<Self> {
-        let (pool, health) = (params.get("scrapePool").to_owned(), params.get("health").to_owned());
+        let pool = params.get("scrapePool").to_owned();
+        let health = params.get("health").to_owned();
         if !["", "up", "down", "unknown"].contains(&health.as_str()) {
             return Err(HttpError::bad_request(format!("health is {health:?}; use up, down or unknown")));
         }
@@ -101,7 +102,9 @@ pub async fn report(State(context): State<Context>, tenants: Tenants, body: Byte
 pub async fn list(State(context): State<Context>, tenants: Tenants, params: Params) -> HttpResult {
     let lists = local_lists(&context, &tenants, tenants.single()?).await;
     let list = TargetQuery::parse(&params)?.apply(lists).await;
-    let (pools, rejected, warnings) = (json!(list.pools), json!(list.rejected), json!(list.warnings));
+    let pools = json!(list.pools);
+    let rejected = json!(list.rejected);
+    let warnings = json!(list.warnings);
     let close = format!(r#"],"pools":{pools},"rejected":{rejected},"warnings":{warnings}}}"#);
     reply_for(&context, &tenants, &list)?.json(r#"{"targets":["#, list.targets.into_iter(), close).await
 }

@@ -102,7 +102,9 @@ pub async fn export(caller: InternalClient, request: QueryRequest) -> HttpResult
 /// Replaces each reference to evidence in the manifest's alert history by its text.
 async fn add_evidence(request: &QueryRequest, manifest: &mut Manifest, redactor: Option<&Redactor>) {
     const TIME_MAX: std::time::Duration = std::time::Duration::from_secs(20);
-    let (started, mut missing, mut reason) = (tokio::time::Instant::now(), 0, String::new());
+    let started = tokio::time::Instant::now();
+    let mut missing = 0;
+    let mut reason = String::new();
     for alert in &mut manifest.alerts {
         let Some(line) = alert.history_line.take() else { continue };
         let resolved = if started.elapsed() < TIME_MAX {
@@ -130,7 +132,8 @@ fn manifest(request: &QueryRequest) -> HttpResult<Manifest> {
     let range = TimeRange::new(range.start_ns.max(0), range.end_ns.min(request.now_ns + HOUR_NS));
     let range = clamp_range(range, &request.limits(), request.now_ns)?;
     check_length(range, request.limits().max_search_duration, "max_search_duration")?;
-    let (start_ms, end_ms) = (range.start_ns / MS_NS, range.end_ns / MS_NS);
+    let start_ms = range.start_ns / MS_NS;
+    let end_ms = range.end_ns / MS_NS;
     if start_ms >= end_ms {
         return Err(HttpError::bad_request("the range is empty, or lies in the future"));
     }
@@ -151,7 +154,9 @@ fn manifest(request: &QueryRequest) -> HttpResult<Manifest> {
 /// Checks each log selector as if it were a separate query. Returns whether the file may include the services' logs, and whether it may
 /// include the alert history.
 async fn allowed_lines(request: &QueryRequest, manifest: &mut Manifest) -> HttpResult<(bool, bool)> {
-    let (engine, limits, range) = (request.stores().logs(), request.limits(), manifest.range());
+    let engine = request.stores().logs();
+    let limits = request.limits();
+    let range = manifest.range();
     let refusal = async |query: &str| match engine.check(query, range, request.tenants.all(), &limits).await {
         Ok(()) => Ok(None),
         Err(error) if matches!(error.kind(), ErrorKind::Invalid | ErrorKind::Limit) => {
@@ -261,7 +266,8 @@ async fn documents(
     // Automatic dashboards are left out, because the viewer detects the integrations from the metrics in the
     // file.
     let store = if chosen.is_empty() { store.without_automatic() } else { store };
-    let (mut dashboards, folders) = (store.list(Kind::Dashboard).await?, store.list(Kind::Folder).await?);
+    let mut dashboards = store.list(Kind::Dashboard).await?;
+    let folders = store.list(Kind::Folder).await?;
     let is_called = |entry: &Entry, name: &str| {
         [&entry.name, &entry.summary.uid, &entry.summary.title].iter().any(|own| *own == name)
     };
@@ -277,7 +283,9 @@ async fn documents(
         by_uid.extend([&folder.name, &folder.summary.uid].map(|uid| (uid.as_str(), folder)));
     }
     by_uid.remove("");
-    let (mut documents, mut names, mut tree_bytes) = (Vec::new(), HashSet::new(), 0);
+    let mut documents = Vec::new();
+    let mut names = HashSet::new();
+    let mut tree_bytes = 0;
     let advice = |error: base::Error| {
         let text =
             format!("{error}; choose some with the parameter dashboard, or omit all with no_dashboards=true");

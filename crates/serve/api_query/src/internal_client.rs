@@ -102,7 +102,8 @@ impl InternalClient {
 
     async fn send(&self, request: Request) -> Result<ApiAnswer, ToolError> {
         let Ok(response) = self.api.router.clone().oneshot(request).await;
-        let (status, missing) = (response.status(), missing_data::reasons(response.headers()));
+        let status = response.status();
+        let missing = missing_data::reasons(response.headers());
         let body = axum::body::to_bytes(response.into_body(), ANSWER_BYTES_MAX).await.map_err(|_| {
             let text = format!(
                 "the query returns more than {} MiB; narrow it, or aggregate with sum by or topk",

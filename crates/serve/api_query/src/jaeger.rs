@@ -61,7 +61,8 @@ pub async fn dependencies(request: QueryRequest) -> HttpResult {
             Err(_) => Err(HttpError::bad_request(format!("unable to parse param '{name}': {text:?}"))),
         },
     };
-    let (end_ns, lookback_ns) = (number("endTs", request.now_ns)?, number("lookback", CALLS_LOOKBACK_NS)?);
+    let end_ns = number("endTs", request.now_ns)?;
+    let lookback_ns = number("lookback", CALLS_LOOKBACK_NS)?;
     let range = TimeRange::new(end_ns.saturating_sub(lookback_ns), end_ns);
     let calls = calls(&request, range).await?;
     Ok(json_response(response::dependencies(&calls, &request.missing.tell())))

@@ -61,7 +61,8 @@ impl QueryQueue {
     /// An empty queue with `querier.max_concurrent` slots.
     pub fn new(context: &Context) -> Self {
         let slots = Slots { count: context.config().querier.max_concurrent.max(1) };
-        let (context, state) = (context.clone(), Mutex::default());
+        let context = context.clone();
+        let state = Mutex::default();
         Self(Arc::new(Inner {
             context,
             slots,
@@ -132,7 +133,8 @@ impl QuerySlot {
     /// 429 when too many exports run.
     pub fn keep_for_export(self: Arc<Self>) -> HttpResult<ExportSlot> {
         let slots = self.queue.0.slots.count;
-        let (own_max, all_max) = (slots.div_ceil(4), slots.div_ceil(2));
+        let own_max = slots.div_ceil(4);
+        let all_max = slots.div_ceil(2);
         let mut exports = self.queue.0.exports.lock();
         if exports.len() >= all_max
             || exports.iter().filter(|tenants| **tenants == self.tenants).count() >= own_max

@@ -233,7 +233,8 @@ impl QueryRequest {
     /// # Errors
     /// The reply does not fit into the memory of the tenant.
     pub fn json_with_warnings(&self, object: impl Into<Bytes>) -> HttpResult {
-        let (object, warnings) = (object.into(), self.missing.tell());
+        let object = object.into();
+        let warnings = self.missing.tell();
         if warnings.is_empty() {
             return Ok(json_response(object));
         }
@@ -283,7 +284,8 @@ impl QueryRequest {
     ) -> Result<StreamList> {
         let range = TimeRange::new(range.start_ns, range.end_ns.saturating_add(1));
         let is_multi_tenant = self.tenants.all().len() > 1;
-        let (store, mut streams) = (self.store(signal), Vec::new());
+        let store = self.store(signal);
+        let mut streams = Vec::new();
         let mut lease = self.resources.memory.lease(0)?;
         for Selection { tenant, matchers, .. } in self.selections(signal, range, matchers) {
             let query = self.stream_query(&tenant, signal, range, &matchers);

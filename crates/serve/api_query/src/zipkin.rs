@@ -42,7 +42,8 @@ const PATHS: [&str; 7] = [
 pub fn forwarded_to(http: Router, prefix: &str) -> Router {
     let prefix: Arc<str> = prefix.trim_end_matches('/').into();
     let forward = move |request: Request| {
-        let (http, (parts, body)) = (http.clone(), request.into_parts());
+        let http = http.clone();
+        let (parts, body) = request.into_parts();
         let uri = format!("{prefix}{}", parts.uri.path_and_query().map_or("/", PathAndQuery::as_str));
         // Drop this router's extensions, which would hide the path parameters from the target router.
         let mut request = Request::new(body);

@@ -62,7 +62,8 @@ pub async fn find(
     }
     let (others, _lease) = listed.ok().flatten().unzip();
     let others = Arc::<[StreamStats]>::from(others.unwrap_or_default());
-    let (shared, listed) = (trial.clone(), others.clone());
+    let shared = trial.clone();
+    let listed = others.clone();
     let (count, mut collisions) = preview.pool.run(move || compare(&shared, &listed)).await?;
     match find_after_active_rules(preview, trial.clone(), others).await {
         Ok(more) if more.series > collisions.series => collisions = more,
@@ -160,7 +161,8 @@ fn among<'a>(sources: impl Iterator<Item = (&'a Labels, Vec<Source<'a>>)>) -> Co
 /// after a restart, do not collide.
 fn simultaneous(mut sources: Vec<Source<'_>>) -> Vec<&Labels> {
     sources.sort_by_key(|&(times_ns, labels)| (times_ns, labels.bytes()));
-    let (mut found, mut latest_ns) = (Vec::new(), None);
+    let mut found = Vec::new();
+    let mut latest_ns = None;
     for (at, &((first_ns, last_ns), labels)) in sources.iter().enumerate() {
         // In order of start time, a source overlaps an earlier one if it starts by the latest end so far, and
         // a later one if the next starts by its end.

@@ -199,7 +199,9 @@ fn read_dashboard<'a>(
 impl Finder<'_> {
     /// Checks all dashboards that can be read, and returns the first error.
     async fn check_dashboards(&mut self, dashboards: &TenantDashboards) -> Result<()> {
-        let (preview, deadline, mut result) = (self.preview, self.deadline, Ok(()));
+        let preview = self.preview;
+        let deadline = self.deadline;
+        let mut result = Ok(());
         let entries = timeout_at(deadline, dashboards.list(dashboards::Kind::Dashboard))
             .await
             .map_err(|_| out_of_time())??;
@@ -233,7 +235,8 @@ impl Finder<'_> {
         // not affect them.
         let follows_span_metrics = self.preview.rules.iter().any(|rule| rule.action != "sample");
         let compare = move || -> Result<Vec<_>> {
-            let (mut findings, mut lacks_rows) = (Vec::new(), false);
+            let mut findings = Vec::new();
+            let mut lacks_rows = false;
             for mut selector in variables::selectors(&query, trial.signal)? {
                 if trial.signal.forms_traces() && follows_span_metrics {
                     selector = spans::behind_span_metric(&selector)?.unwrap_or(selector);
@@ -282,7 +285,8 @@ impl Dependents {
         match result {
             Ok(None) => {}
             Ok(Some(finding)) => {
-                let (reason, Finding { effect, labels, .. }) = (finding.reason(), finding);
+                let reason = finding.reason();
+                let Finding { effect, labels, .. } = finding;
                 // An SLO consists of several rules, but is listed only once.
                 match self.affected.iter().position(|item| place.kind == Kind::Slo && item.place == place) {
                     Some(at) if self.affected[at].effect <= effect => return,

@@ -145,7 +145,8 @@ impl Preview {
                 TEXT_BYTES.value
             )));
         }
-        let (mut rules, key) = (self.rules.clone(), self.hash_key.clone());
+        let mut rules = self.rules.clone();
+        let key = self.hash_key.clone();
         rules.iter_mut().for_each(|rule| rule.disabled = false);
         let compile = move || {
             RuleSet::compile(&rules, &key)?;
@@ -156,7 +157,8 @@ impl Preview {
         let (mut streams, _lease) = self.streams(&matchers).await?;
         let is_pushed = self.pushed_filter();
         streams.retain(|stats| is_pushed(&stats.stream.labels));
-        let (streams, range) = (Arc::<[StreamStats]>::from(streams), self.range);
+        let streams = Arc::<[StreamStats]>::from(streams);
+        let range = self.range;
         let mut complete = None;
         if pieces::bytes_within(&streams, range) <= self.read_bytes_max as f64 {
             let read = self.read_all(Trial::new(self, rules.clone())?, &matchers);
@@ -176,8 +178,10 @@ impl Preview {
             bytes: size.bytes.round() as i64,
             streams: streams as i64,
         };
-        let (before, after) = (amount(trial.before, trial.streams.len()), amount(trial.after, stream_count));
-        let (rows, bytes) = (before.rows - after.rows, before.bytes - after.bytes);
+        let before = amount(trial.before, trial.streams.len());
+        let after = amount(trial.after, stream_count);
+        let rows = before.rows - after.rows;
+        let bytes = before.bytes - after.bytes;
         Ok(Report {
             signal: self.signal,
             start: rfc3339(range.start_ns),
@@ -271,9 +275,12 @@ impl Preview {
     /// Runs a weighted sample of `streams` through the rules. If time runs out, the pieces read so far are
     /// scaled up to represent all of them.
     async fn read_sample(&self, mut trial: Trial, streams: Arc<[StreamStats]>) -> Result<Trial> {
-        let (listed, range, bytes_max) = (streams.clone(), self.range, self.read_bytes_max);
+        let listed = streams.clone();
+        let range = self.range;
+        let bytes_max = self.read_bytes_max;
         let pieces = self.pool.run(move || pieces::choose(&listed, range, bytes_max)).await?;
-        let (planned, mut done) = (pieces.iter().map(Piece::represented_bytes).sum::<f64>(), 0.0);
+        let planned = pieces.iter().map(Piece::represented_bytes).sum::<f64>();
+        let mut done = 0.0;
         let mut reads =
             stream::iter(pieces).map(|piece: Piece| self.read_piece(piece)).buffered(PIECES_AT_ONCE);
         let deadline = self.step_deadline();
@@ -305,11 +312,14 @@ impl Preview {
             let matchers: Result<Vec<_>> =
                 piece.labels.iter().map(|(name, value)| Matcher::new(name, MatchOp::Equal, value)).collect();
             let mut runs = self.store.select(self.selection(&matchers?, piece.range));
-            let (mut parts, mut lease, mut position) = (Vec::new(), self.memory.lease(0)?, 0);
+            let mut parts = Vec::new();
+            let mut lease = self.memory.lease(0)?;
+            let mut position = 0;
             while let Some(run) = runs.try_next().await? {
                 // Streams with further labels match too.
                 if run.stream.labels == piece.labels {
-                    let (first, piece) = (position, piece.clone());
+                    let first = position;
+                    let piece = piece.clone();
                     position += run.rows.len() as u64;
                     let rows = self.pool.run(move || piece.thin(&run.rows.into_plain(), first)).await?;
                     lease.grow(rows.held_bytes())?;

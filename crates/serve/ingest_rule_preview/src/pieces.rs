@@ -107,7 +107,9 @@ pub fn choose(streams: &[StreamStats], range: TimeRange, bytes_max: u64) -> Vec<
     let point = |step: u64| (step as f64 + scatter(step) as f64 / u64::MAX as f64) * step_bytes;
     let mut sorted: Vec<_> = streams.iter().collect();
     sorted.sort_by(|a, b| a.stream.labels.bytes().cmp(b.stream.labels.bytes()));
-    let (mut pieces, mut end, mut next_step) = (Vec::new(), 0.0, 0);
+    let mut pieces = Vec::new();
+    let mut end = 0.0;
+    let mut next_step = 0;
     for stats in sorted {
         for (range, bytes) in divide(stats, range) {
             end += bytes;

@@ -62,9 +62,11 @@ pub async fn report(preview: Preview) -> Value {
 
 #[tokio::test(start_paused = true)]
 async fn collisions_are_those_that_a_comparison_of_all_pairs_finds() {
-    let (store, mut series) = (Arc::new(MemoryStore::new()), Vec::new());
+    let store = Arc::new(MemoryStore::new());
+    let mut series = Vec::new();
     for number in 0..60 {
-        let (job, start) = (number % 6, (scatter(number) % 200) as i64);
+        let job = number % 6;
+        let start = (scatter(number) % 200) as i64;
         let times = start..start + 1 + (scatter(number + 100) % 30) as i64;
         // The rule does not select the series without a pod.
         let pod = if number < 3 { String::new() } else { format!("pod={number}") };
@@ -119,9 +121,10 @@ fn a_bounded_sample_and_its_beginning_stand_for_a_large_tenant() {
         let stream = Arc::new(Stream::new(labels(&format!("app={} pod={number}", number % 5))));
         StreamStats { stream, runs: (0..24).map(run).collect() }
     };
-    let (mut streams, range) = (Vec::from_iter((0..3000).map(stream)), TimeRange::new(500, 23_500));
-    let (pieces, total) =
-        (pieces::choose(&streams, range, READ_BYTES_MAX), pieces::bytes_within(&streams, range));
+    let mut streams = Vec::from_iter((0..3000).map(stream));
+    let range = TimeRange::new(500, 23_500);
+    let pieces = pieces::choose(&streams, range, READ_BYTES_MAX);
+    let total = pieces::bytes_within(&streams, range);
     let used: f64 = pieces.iter().map(|piece| piece.represented_bytes() / piece.row_weight()).sum();
     assert!(total > 1e11 && pieces.len() <= 1024 && used <= READ_BYTES_MAX as f64, "{total} {used}");
     streams.retain(|stats| stats.stream.labels.get("app") == Some("3"));
@@ -183,14 +186,16 @@ async fn the_predicted_rows_are_those_that_a_store_keeps_after_the_rule() {
             texts.iter().map(|text| RowRef { ts_ns: 0, body: text.as_bytes(), metadata: LabelsRef::EMPTY });
         pushed.add_rows(labels(pod).as_ref(), rows);
     }
-    let (pushed, before) = (pushed.build(), Arc::new(MemoryStore::new()));
+    let pushed = pushed.build();
+    let before = Arc::new(MemoryStore::new());
     before.append(pushed.clone()).await.unwrap();
     for (rule, rows) in [
         ("selector: '{}', action: mask, values: [email]", 100),
         ("selector: '{}', action: relabel, relabel_configs: [{action: labeldrop, regex: pod}]", 100),
         (r#"selector: '{app="a"} |= "user1"', action: drop"#, 78),
     ] {
-        let (preview, after) = (preview(&before, &format!("signal: logs, {rule}")), MemoryStore::new());
+        let preview = preview(&before, &format!("signal: logs, {rule}"));
+        let after = MemoryStore::new();
         let rules = ingest_rules::RuleSet::compile(&preview.rules, &preview.hash_key).unwrap();
         after.append(rules.apply(&pushed, &preview.limits).unwrap().batch).await.unwrap();
         let all =

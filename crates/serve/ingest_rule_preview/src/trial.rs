@@ -210,8 +210,8 @@ impl Trial {
     /// they end up, and whether any row is dropped.
     pub fn try_stream(&self, rules: &RuleSet, labels: &Labels) -> Result<(HashSet<Labels>, bool)> {
         let level = LEVEL_LABELS.iter().find_map(|name| labels.get(name));
-        let (metadata, sample) =
-            (Labels::from_pairs(level.map(|level| (DETECTED_LEVEL, level))), float_body(1.0));
+        let metadata = Labels::from_pairs(level.map(|level| (DETECTED_LEVEL, level)));
+        let sample = float_body(1.0);
         let rows: Vec<_> = match self.signal {
             Signal::Sample => vec![RowRef { ts_ns: 0, body: &sample, metadata: LabelsRef::EMPTY }],
             Signal::Line | Signal::Span => (0..MADE_UP_LINES)
@@ -259,7 +259,9 @@ impl Trial {
     /// at labels.
     pub fn add_unread(&mut self, streams: &[StreamStats], deadline: Instant) -> Result<()> {
         self.is_sample = true;
-        let (body, stand_in, mut skipped) = (float_body(1.0), self.stand_in.take().unwrap_or_default().0, 0);
+        let body = float_body(1.0);
+        let stand_in = self.stand_in.take().unwrap_or_default().0;
+        let mut skipped = 0;
         let rows: Vec<_> = match self.signal {
             Signal::Sample => vec![RowRef { ts_ns: 0, body: &body, metadata: LabelsRef::EMPTY }],
             Signal::Line | Signal::Span => stand_in.rows().collect(),

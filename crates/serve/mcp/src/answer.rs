@@ -91,7 +91,8 @@ pub fn fields(value: &Value) -> impl Iterator<Item = (&str, &Value)> {
 pub fn finish(mut answer: Value, mut notes: Vec<String>) -> Value {
     let size = |value: &Value| value.to_string().len();
     // `shortened` holds the name and the original length of each list that was cut.
-    let (own_notes, mut shortened) = (notes.len(), Vec::<(String, usize)>::new());
+    let own_notes = notes.len();
+    let mut shortened = Vec::<(String, usize)>::new();
     loop {
         notes.truncate(own_notes);
         notes.extend(shortened.iter().map(|(name, all)| {

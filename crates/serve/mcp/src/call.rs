@@ -92,7 +92,8 @@ impl<'a> Call<'a> {
     /// The argument `name` in Unix nanoseconds.
     pub fn time(&self, name: &str) -> ToolResult<Option<i64>> {
         let wrong = |text: &str| {
-            let (text, example) = (cut(text, 80), rfc3339(self.now_ns / SECOND_NS * SECOND_NS));
+            let text = cut(text, 80);
+            let example = rfc3339(self.now_ns / SECOND_NS * SECOND_NS);
             ToolError::invalid(format!(
                 "{name} is {text:?}, must be a time in RFC 3339 or such as now-1h; now is {example}"
             ))
@@ -122,7 +123,8 @@ impl<'a> Call<'a> {
         let since_ns = self.duration("since")?.unwrap_or(HOUR_NS);
         let start_ns = self.time("start")?.unwrap_or((end_ns - since_ns).max(0));
         if start_ns >= end_ns {
-            let (start, end) = (rfc3339(start_ns), rfc3339(end_ns));
+            let start = rfc3339(start_ns);
+            let end = rfc3339(end_ns);
             return Err(ToolError::invalid(format!("the start {start} must lie before the end {end}")));
         }
         Ok(TimeRange::new(start_ns, end_ns))

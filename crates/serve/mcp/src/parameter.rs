@@ -110,7 +110,8 @@ pub fn check(parameters: &[Parameter], arguments: &Value) -> Result<Value, ToolE
     let names: Vec<&str> = parameters.iter().map(|parameter| parameter.name).collect();
     let mut given = arguments.as_object().into_iter().flat_map(Map::keys);
     if let Some(unknown) = given.find(|name| !names.contains(&name.as_str())) {
-        let (unknown, names) = (cut(unknown, 80), names.join(", "));
+        let unknown = cut(unknown, 80);
+        let names = names.join(", ");
         return Err(ToolError::invalid(format!("there is no parameter {unknown:?}, only {names}")));
     }
     let checked = parameters.iter().map(|one| Ok((one.name.to_owned(), one.check(arguments.get(one.name))?)));

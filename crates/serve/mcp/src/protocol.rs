@@ -168,7 +168,8 @@ fn is_stateless(
     params: &Value,
     headers: Option<Headers<'_>>,
 ) -> Result<bool, Reply> {
-    let (meta, in_header) = (&params["_meta"], headers.and_then(|headers| headers.version));
+    let meta = &params["_meta"];
+    let in_header = headers.and_then(|headers| headers.version);
     let in_meta = meta[VERSION_KEY].as_str();
     let is_earlier = in_header.is_none_or(|version| HANDSHAKE_VERSIONS.contains(&version));
     if in_meta.is_none() && (is_earlier || method == "initialize") {

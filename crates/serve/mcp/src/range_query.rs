@@ -105,7 +105,8 @@ pub async fn fine_series(
 
 /// Runs a LogQL or TraceQL query as an instant query at the end of the range.
 async fn at_end(call: &Call<'_>, (language, query): (Language, &str), steps: Steps) -> ToolResult {
-    let (end_ns, step_ns) = (steps.range.end_ns, steps.step_seconds * SECOND_NS);
+    let end_ns = steps.range.end_ns;
+    let step_ns = steps.step_seconds * SECOND_NS;
     let query = variables::expand(query, |_| step_ns);
     if language == Language::Traceql {
         let window = TimeRange::new((end_ns - step_ns).max(0), end_ns);
@@ -163,7 +164,8 @@ async fn at_shortest_step(
     coarse_answer: &Value,
     series_count: usize,
 ) -> (Vec<Series>, i64) {
-    let (mut all, mut step_seconds) = (series::read(coarse_answer), series::step_seconds(range));
+    let mut all = series::read(coarse_answer);
+    let mut step_seconds = series::step_seconds(range);
     // In TraceQL the step is also the window, so every span counts, and another step would change the meaning of the values.
     if language == Language::Traceql {
         call.note(format!("each value covers {step_seconds}s; choose a shorter range to see shorter peaks"));
@@ -210,7 +212,8 @@ async fn in_parts(
     range: TimeRange,
     (step_seconds, request_steps): (i64, i64),
 ) -> ToolResult<Vec<Series>> {
-    let (step_ns, mut all) = (step_seconds * SECOND_NS, Vec::new());
+    let step_ns = step_seconds * SECOND_NS;
+    let mut all = Vec::new();
     // In PromQL, this makes the end of the range the last step.
     let mut start_ns = range.start_ns + range.length_ns() % step_ns;
     while start_ns < range.end_ns {

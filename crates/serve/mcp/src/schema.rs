@@ -39,7 +39,8 @@ pub fn labels(description: &str) -> Value {
 /// An object with these fields. A field whose name ends with `?` may be missing. Other fields are allowed, because a client may
 /// validate the answers of a newer server with this schema.
 pub fn object<'a>(fields: impl IntoIterator<Item = (&'a str, Value)>) -> Value {
-    let (mut properties, mut required) = (Map::new(), Vec::new());
+    let mut properties = Map::new();
+    let mut required = Vec::new();
     for (name, schema) in fields {
         required.extend((!name.ends_with('?')).then_some(name));
         properties.insert(name.trim_end_matches('?').to_owned(), schema);

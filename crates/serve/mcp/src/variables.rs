@@ -30,7 +30,8 @@ struct Occurrence {
 /// Finds the variables outside of strings and comments. A query that is already valid therefore never contains any.
 fn occurrences(text: &str) -> Vec<Occurrence> {
     // `closing` is the byte that ends the current string or comment, and `None` outside of them.
-    let (mut found, mut closing) = (Vec::new(), None);
+    let mut found = Vec::new();
+    let mut closing = None;
     let mut bytes = text.bytes().enumerate();
     while let Some((at, byte)) = bytes.next() {
         match (closing, byte) {
@@ -59,7 +60,8 @@ fn occurrence_at(text: &str, dollar_at: usize) -> Option<Occurrence> {
 }
 
 fn replace(text: &str, value: impl Fn(&Occurrence) -> String) -> String {
-    let (mut result, mut copied) = (String::new(), 0);
+    let mut result = String::new();
+    let mut copied = 0;
     for occurrence in occurrences(text) {
         result.push_str(text.get(copied..occurrence.bytes.start).unwrap_or_default());
         result.push_str(&value(&occurrence));

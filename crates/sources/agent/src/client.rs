@@ -247,7 +247,8 @@ impl Client {
         facts: AgentFacts,
         registry: &Registry,
     ) -> Result<Self> {
-        let (producer, location) = (producer(config)?, Location::new(config)?);
+        let producer = producer(config)?;
+        let location = Location::new(config)?;
         let addresses = location.addresses();
         let host = addresses.lines.host_str().unwrap_or_default();
         let host = addresses.lines.port().map_or(host.to_owned(), |port| format!("{host}:{port}"));
@@ -492,7 +493,8 @@ impl Client {
     fn meaning(&self, request: &Request<'_>, answer: &Answer) -> Attempt<Outcome> {
         let unwanted = || Attempt::Last(Outcome::Unwanted { status: answer.status, text: answer.text() });
         // A gateway may answer 404 for an unknown tenant, whose data must not block that of the others.
-        let (url, tenant) = (request.target(self.addresses()).as_str(), request.tenant());
+        let url = request.target(self.addresses()).as_str();
+        let tenant = request.tenant();
         match answer.verdict() {
             Verdict::Accepted => {
                 if self.part == OutboxPart::Signals {
@@ -513,7 +515,8 @@ impl Client {
             // before, the answer probably comes from a proxy whose server is down, so the request is retried.
             Verdict::Unknown if self.part == OutboxPart::Signals => {
                 let Some(file) = self.working_targets.proof(url, tenant) else { return unwanted() };
-                let (reason, file) = (answer.reason(), file.display());
+                let reason = answer.reason();
+                let file = file.display();
                 self.note_failure(&format!(
                     "{reason}; if this address is gone for good, remove {file} and restart the agent"
                 ));
@@ -581,7 +584,8 @@ impl Client {
         let backfill = request.is_backfill.then_some(("x-trefoil-backfill", "true"));
         let headers = own.chain(tenant).chain(protocol.iter().copied()).chain(backfill);
         let post = headers.fold(post, |post, (name, value)| post.header(name, value));
-        let (started, bytes) = (Instant::now(), body.len() as f64);
+        let started = Instant::now();
+        let bytes = body.len() as f64;
         self.metrics.encoded_bytes.add(bytes);
         let response = self.http.send(post.timeout(timeout).body(body)).await;
         let answer = match (channel, response) {

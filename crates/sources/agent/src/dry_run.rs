@@ -53,7 +53,8 @@ fn is_present(path: &std::path::Path) -> bool {
 
 fn run_receiver(targets: &Targets, mut pipeline: Pipeline, visit: &mut dyn FnMut(Entry)) -> Result<()> {
     let Some(filelog) = targets.filelog() else { return Ok(()) };
-    let (now_ns, mut processed) = (Clock::System.now_ns(), Vec::new());
+    let now_ns = Clock::System.now_ns();
+    let mut processed = Vec::new();
     let mut show = |entries: &mut Vec<Entry>| {
         entries
             .drain(..)

@@ -255,7 +255,8 @@ impl Graph {
             Signal::Sample => &to.metrics,
             Signal::Span => &to.traces,
         };
-        let (mut servers, mut nodes) = (Vec::new(), Vec::new());
+        let mut servers = Vec::new();
+        let mut nodes = Vec::new();
         for name in names {
             if let Some(place) = self.places.get(name) {
                 nodes.push(*place);
@@ -293,7 +294,8 @@ impl Graph {
     /// Whether data from requests in `protocol` can reach any server along `route`.
     fn is_sent(&self, route: &Route, protocol: Protocol) -> bool {
         // Search the graph depth-first. A step can change the protocol, so it is visited once per protocol.
-        let (mut open, mut seen) = (vec![(route, protocol)], BTreeSet::new());
+        let mut open = vec![(route, protocol)];
+        let mut seen = BTreeSet::new();
         while let Some((route, protocol)) = open.pop() {
             let gets =
                 |client: &Server| client.protocols.contains(&protocol) && client.is_among(&route.servers);
@@ -614,7 +616,8 @@ impl Graph {
                 self.series(next, step.apply(rows), tenant, now_ns, out);
             }
             Step::Sampling(_) => {
-                let (protocol, body) = (Protocol::OtlpTraces, data.encode().into());
+                let protocol = Protocol::OtlpTraces;
+                let body = data.encode().into();
                 out.undecided.push((
                     self.places[&node.name],
                     SignalRequest { protocol, tenant: tenant.cloned(), body },

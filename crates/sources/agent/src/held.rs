@@ -235,8 +235,11 @@ mod tests {
     proptest::proptest! {
         #[test]
         fn each_line_is_either_released_or_stored(pushes in proptest::collection::vec(proptest::collection::vec((0..3u64, "[ab]", " ?"), 0..5), 0..20)) {
-            let (mut held, mut pipeline) = (HeldLines::default(), multiline());
-            let (mut sent, mut released, mut stored) = (0, Vec::new(), BTreeMap::new());
+            let mut held = HeldLines::default();
+            let mut pipeline = multiline();
+            let mut sent = 0;
+            let mut released = Vec::new();
+            let mut stored = BTreeMap::new();
             for push in pushes {
                 let entries = (sent..).zip(&push).map(|(number, (input, app, indent))| entry(*input, app, &format!("{indent}{number}")));
                 let mut out = held.process(&mut pipeline, entries.collect());
@@ -273,7 +276,8 @@ mod tests {
 
     #[test]
     fn held_text_is_bounded() {
-        let (mut held, line) = (HeldLines::default(), "x".repeat(HELD_BYTES_MAX / 2));
+        let mut held = HeldLines::default();
+        let line = "x".repeat(HELD_BYTES_MAX / 2);
         let out = held.process(&mut multiline(), vec![entry(0, "a", &line), entry(0, "b", &line)]);
         assert!(out.entries.len() == 2 && held.is_empty() && held.bytes == 0);
     }

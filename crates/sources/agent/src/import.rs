@@ -75,7 +75,8 @@ impl OldPositions {
     }
 
     fn add_alloy(&mut self, file: &Path) -> Result<()> {
-        let (component, written_ns) = (file.parent().map(name_of).unwrap_or_default(), written_ns(file));
+        let component = file.parent().map(name_of).unwrap_or_default();
+        let written_ns = written_ns(file);
         for AlloyEntry { path, labels, offset } in parse_alloy(&read_text(file)?)? {
             let Ok(value) = offset.parse() else { continue };
             let position = OldPosition { value, written_ns, component: component.clone(), labels };
@@ -183,7 +184,8 @@ struct AlloyEntry {
 /// cannot represent, so the text is first rewritten as a list (`- path: …`, then `offset: OFFSET`). This
 /// supports only the layout that Alloy writes; any other is an error.
 fn parse_alloy(text: &str) -> Result<Vec<AlloyEntry>> {
-    let (mut list, mut key_indentation) = (String::new(), None);
+    let mut list = String::new();
+    let mut key_indentation = None;
     for line in text.lines() {
         let content = line.trim_start_matches(' ');
         let indentation = &line[..line.len() - content.len()];

@@ -295,7 +295,8 @@ impl Outbox {
     /// Describes the data that was dropped since the start because the outbox was full; `None` if there is none.
     pub fn losses(&self) -> Option<String> {
         let state = self.state.lock();
-        let (lines, requests) = (state.dropped_lines, state.dropped_requests);
+        let lines = state.dropped_lines;
+        let requests = state.dropped_requests;
         (lines + requests > 0).then(|| {
             format!("the disk buffer was full; {lines} lines and {requests} requests were dropped since the agent started")
         })
@@ -360,7 +361,8 @@ impl Outbox {
     async fn write(self: Arc<Self>, mut deliveries: mpsc::Receiver<(Delivery, OwnedSemaphorePermit)>) {
         while let Some((first, permit)) = deliveries.recv().await {
             let mut bytes = first.text_bytes();
-            let (mut batch, mut permits) = (vec![first], vec![permit]);
+            let mut batch = vec![first];
+            let mut permits = vec![permit];
             let begin = tokio::time::Instant::now();
             while bytes < RECORD_BYTES {
                 let has_waiting = batch.iter().any(|delivery| delivery.stored.is_some());
@@ -385,7 +387,8 @@ impl Outbox {
 
     /// Appends deliveries in as many records as they need. Returns `false` if some are lost.
     async fn append_all(&self, deliveries: Vec<Delivery>) -> bool {
-        let (mut next, mut are_stored) = (Vec::new(), true);
+        let mut next = Vec::new();
+        let mut are_stored = true;
         for mut delivery in deliveries {
             while let Some(part) = delivery.take_part(RECORD_BYTES_MAX) {
                 next.push(part);
@@ -487,7 +490,8 @@ impl Outbox {
                 let mut state = self.state.lock();
                 (std::mem::take(&mut state.ranks), state.saved_segment)
             };
-            let (queue, target) = (self.queue.clone(), (self.options.bytes_max as f64 * SHED_SHARE) as u64);
+            let queue = self.queue.clone();
+            let target = (self.options.bytes_max as f64 * SHED_SHARE) as u64;
             let shed = base::task::spawn_blocking_job("outbox_shed", move || {
                 let removed = ranks.shed(&queue, target, saved_segment);
                 (ranks, removed)
@@ -500,7 +504,8 @@ impl Outbox {
                 let importance = format!("{importance:?}").to_lowercase();
                 self.metrics.count_dropped(&importance, class.name(), *lines);
             }
-            let (lines, requests) = (removed.lines.values().sum::<u64>(), removed.requests);
+            let lines = removed.lines.values().sum::<u64>();
+            let requests = removed.requests;
             if lines + requests == 0 {
                 return Ok(());
             }

@@ -146,7 +146,8 @@ impl Agent {
             place.claim();
             tracing::info!(directory = %place.directory.display(), "the disk buffer is open");
             if config.detail.enabled {
-                let (clock, registry) = (options.clock.clone(), options.registry.clone());
+                let clock = options.clock.clone();
+                let registry = options.registry.clone();
                 outbox.set_detail(Detail::open(outbox.directory(), &config.detail, clock, registry)?);
             }
             let state = State { destinations: Destinations::load(outbox.directory()), ..State::default() };
@@ -246,9 +247,11 @@ impl Agent {
                         running.stop().await;
                     }
                     let (stop, stopped) = watch::channel(false);
-                    let (status, client) = (client.status(), Arc::new(client));
+                    let status = client.status();
+                    let client = Arc::new(client);
                     let task = base::task::spawn_restarting("agent_client", move || {
-                        let (client, stopped) = (client.clone(), stopped.clone());
+                        let client = client.clone();
+                        let stopped = stopped.clone();
                         async move { client.run(stopped).await }
                     });
                     RunningClient { config, status, stop, task }

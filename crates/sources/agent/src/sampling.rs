@@ -93,7 +93,8 @@ impl Sampling {
     /// Settings that cannot be used.
     pub fn of_processor(name: &str, settings: &serde_json::Value) -> Result<Self> {
         let sampler = TailSampler::new(settings).map_err(|error| Error::invalid(error.to_string()))?;
-        let (wait, memory) = (sampler.decision_wait, sampler.memory);
+        let wait = sampler.decision_wait;
+        let memory = sampler.memory;
         let dropped = DroppedSpans::new(sampler.reference_wait, sampler.reference_memory);
         Ok(Self::new(log_name(name), TraceQueue::new(Box::new(sampler), wait, memory), dropped))
     }

@@ -111,7 +111,8 @@ pub fn resource_texts(resource_spans: &[u8], look: &mut dyn FnMut(&str, &str)) -
 
 /// Returns the length-delimited protobuf fields (strings and messages) that have the field number `wanted`.
 pub fn fields_of(bytes: &[u8], wanted: u32) -> Result<Vec<&[u8]>, WireError> {
-    let (mut fields, mut found) = (FieldReader::new(bytes, "message"), Vec::new());
+    let mut fields = FieldReader::new(bytes, "message");
+    let mut found = Vec::new();
     while let Some((number, value)) = fields.next_field()? {
         if let (true, FieldValue::Bytes(value)) = (number == wanted, value) {
             found.push(value);

@@ -248,7 +248,8 @@ pub fn metrics(sources: &[SourceStatus]) -> String {
         let _ = writeln!(out, "# HELP {name} {help}\n# TYPE {name} {kind}");
         for source in sources {
             let Some(number) = number(source) else { continue };
-            let (job, path) = (GoQuoted(&source.job), GoQuoted(&source.name));
+            let job = GoQuoted(&source.job);
+            let path = GoQuoted(&source.name);
             let _ = writeln!(out, "{name}{{job={job},path={path}}} {number}");
         }
     }

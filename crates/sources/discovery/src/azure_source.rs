@@ -164,7 +164,8 @@ impl AzureSource {
     }
 
     fn describe(&self, Machine { resource, scale_set }: &Machine) -> MetaLabels {
-        let (id, properties) = (json_text(&resource["id"]), &resource["properties"]);
+        let id = json_text(&resource["id"]);
+        let properties = &resource["properties"];
         let mut parts = id.split('/').skip_while(|part| !part.eq_ignore_ascii_case("resourceGroups"));
         let mut labels = MetaLabels::new("__meta_azure_");
         labels
@@ -190,7 +191,8 @@ fn is_same_server(url: &str, other: &str) -> bool {
 }
 
 fn credential(config: &AzureDiscoveryConfig) -> Result<AzureCredential> {
-    let (tenant_id, client_id) = (config.tenant_id.clone(), config.client_id.clone());
+    let tenant_id = config.tenant_id.clone();
+    let client_id = config.client_id.clone();
     match config.authentication_method.as_str() {
         "OAuth" => {
             let secret = config.client_secret.clone();

@@ -144,7 +144,8 @@ fn health(checks: &Value) -> &'static str {
 }
 
 fn target(name: &str, datacenter: &str, entry: &Value, config: &ConsulDiscoveryConfig) -> Labels {
-    let (node, service) = (&entry["Node"], &entry["Service"]);
+    let node = &entry["Node"];
+    let service = &entry["Service"];
     let port = json_text(&service["Port"]);
     let host = match service["Address"].as_str() {
         None | Some("") => json_text(&node["Address"]),

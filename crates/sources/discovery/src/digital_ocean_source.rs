@@ -38,7 +38,8 @@ impl DigitalOceanSource {
     }
 
     async fn find_all(&self) -> Result<Vec<Labels>> {
-        let (role, port) = (self.config.role.as_str(), self.config.port.to_string());
+        let role = self.config.role.as_str();
+        let port = self.config.port.to_string();
         let list = PagedList {
             url: &format!("{}/{role}", self.url),
             parameters: &[("per_page", "100")],

@@ -47,7 +47,9 @@ impl DockerSwarmSource {
     }
 
     async fn find_all(&self) -> Result<Vec<Labels>> {
-        let (api, filters, port) = (&self.api, &self.config.filters, self.config.port);
+        let api = &self.api;
+        let filters = &self.config.filters;
+        let port = self.config.port;
         match self.role {
             Role::Nodes => {
                 Ok(api.list("/nodes", filters).await?.iter().map(|node| node_target(node, port)).collect())
@@ -85,7 +87,9 @@ fn new_labels() -> MetaLabels {
 }
 
 fn describe_node(node: &Value, labels: &mut MetaLabels) {
-    let (spec, description, status) = (&node["Spec"], &node["Description"], &node["Status"]);
+    let spec = &node["Spec"];
+    let description = &node["Description"];
+    let status = &node["Status"];
     labels
         .set_json("node_id", &node["ID"])
         .set_json("node_role", &spec["Role"])
@@ -99,7 +103,8 @@ fn describe_node(node: &Value, labels: &mut MetaLabels) {
 }
 
 fn node_target(node: &Value, port: u16) -> Labels {
-    let (mut labels, manager) = (new_labels(), &node["ManagerStatus"]);
+    let mut labels = new_labels();
+    let manager = &node["ManagerStatus"];
     describe_node(node, &mut labels);
     labels.set_json("node_engine_version", &node["Description"]["Engine"]["EngineVersion"]);
     if manager.is_object() {
@@ -125,7 +130,8 @@ fn describe_service(service: &Value, labels: &mut MetaLabels) {
 
 /// One target for each address of a service and each TCP port that it publishes.
 fn service_targets(service: &Value, networks: &Networks, port: u16) -> Vec<Labels> {
-    let (mut labels, container) = (new_labels(), &service["Spec"]["TaskTemplate"]["ContainerSpec"]);
+    let mut labels = new_labels();
+    let container = &service["Spec"]["TaskTemplate"]["ContainerSpec"];
     describe_service(service, &mut labels);
     labels
         .set_json("service_task_container_hostname", &container["Hostname"])
@@ -149,7 +155,8 @@ fn service_targets(service: &Value, networks: &Networks, port: u16) -> Vec<Label
 /// Returns the targets of a task: one for each TCP port that it publishes on its node, and one for each
 /// combination of its own addresses with its service's TCP ports.
 fn task_targets(task: &Value, swarm: &Swarm, port: u16) -> Vec<Labels> {
-    let (mut labels, status) = (new_labels(), &task["Status"]);
+    let mut labels = new_labels();
+    let status = &task["Status"];
     labels
         .set_json("task_id", &task["ID"])
         .set_json("task_desired_state", &task["DesiredState"])

@@ -84,7 +84,8 @@ impl Ec2Source {
                 values.map(|(number, value)| (format!("Filter.{at}.Value.{number}"), value.as_str())),
             );
         }
-        let (mut found, mut next_token) = (Vec::new(), String::new());
+        let mut found = Vec::new();
+        let mut next_token = String::new();
         for _ in 0..PAGES_MAX {
             let mut parameters = filters.clone();
             if !next_token.is_empty() {
@@ -168,7 +169,8 @@ fn target(instance: &Instance, port: u16, zones: Option<&BTreeMap<String, String
 fn ipv6_addresses(instance: &Instance) -> (Vec<String>, Vec<String>) {
     /// Devices that an instance can have, at most.
     const DEVICES_MAX: usize = 256;
-    let (mut primary, mut all) = (Vec::new(), Vec::new());
+    let mut primary = Vec::new();
+    let mut all = Vec::new();
     let interfaces = instance.network_interface_set.item.iter();
     for interface in interfaces.filter(|interface| !interface.subnet_id.is_empty()) {
         for address in &interface.ipv6_addresses_set.item {

@@ -50,7 +50,8 @@ impl GceSource {
         if !filter.is_empty() {
             url.query_pairs_mut().append_pair("filter", filter);
         }
-        let (mut found, mut page) = (Vec::new(), String::new());
+        let mut found = Vec::new();
+        let mut page = String::new();
         for _ in 0..PAGES_MAX {
             let mut url = url.clone();
             if !page.is_empty() {

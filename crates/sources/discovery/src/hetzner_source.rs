@@ -86,7 +86,8 @@ fn cloud_target(server: &Value, networks: &[Value], port: u16) -> Labels {
         Value::Null => &server["datacenter"]["location"],
         location => location,
     };
-    let (kind, image) = (&server["server_type"], &server["image"]);
+    let kind = &server["server_type"];
+    let image = &server["image"];
     let mut labels = MetaLabels::new("__meta_hetzner_");
     labels
         .set("role", "hcloud")

@@ -118,12 +118,14 @@ impl KubernetesSource {
 
     /// Lists all objects and begins to watch them. If another job already has the same watch, it is shared.
     async fn start(&self) -> Result<()> {
-        let (api, mut state) = (KubernetesApi::new(&self.config)?, WatchState::default());
+        let api = KubernetesApi::new(&self.config)?;
+        let mut state = WatchState::default();
         for resource in targets::resources(self.role, &self.config.attach_metadata) {
             let watch = SharedWatch::of(&api, &self.config, resource, fields::trimmed).await?;
             let objects = watch.objects.clone();
             state.watches.push(watch);
-            let (mut changes, changed) = (objects.subscribe(), self.changed.clone());
+            let mut changes = objects.subscribe();
+            let changed = self.changed.clone();
             state.tasks.spawn("kubernetes_changes", async move {
                 while changes.changed().await.is_ok() {
                     changed.notify_one();
@@ -131,7 +133,8 @@ impl KubernetesSource {
             });
             state.cluster.add(resource, objects);
         }
-        let (mut group, changed) = (self.group.clone(), self.changed.clone());
+        let mut group = self.group.clone();
+        let changed = self.changed.clone();
         state.tasks.spawn("kubernetes_changes", async move {
             loop {
                 group.changed().await;

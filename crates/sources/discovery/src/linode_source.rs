@@ -82,7 +82,9 @@ impl LinodeSource {
     fn target(&self, machine: &Value, addresses: &Addresses<'_>) -> Option<Labels> {
         json_items(&machine["ipv4"]).next()?;
         let separator = &self.config.tag_separator;
-        let (mut public, mut private, mut others) = (None, None, Vec::new());
+        let mut public = None;
+        let mut private = None;
+        let mut others = Vec::new();
         for text in json_items(&machine["ipv4"]).filter_map(Value::as_str) {
             let Some(address) = addresses.by_text.get(text) else { continue };
             let place = if address.is_public { &mut public } else { &mut private };
@@ -106,7 +108,8 @@ impl LinodeSource {
                 labels.set(name, address.text).set(&format!("{name}_rdns"), address.name);
             }
         }
-        let (specs, has_backups) = (&machine["specs"], machine["backups"]["enabled"] == true);
+        let specs = &machine["specs"];
+        let has_backups = machine["backups"]["enabled"] == true;
         // Sizes are in MB.
         let bytes = |size: &Value| size.as_u64().unwrap_or(0).saturating_mul(1 << 20).to_string();
         let host = public.map_or("", |address| address.text);

@@ -76,7 +76,8 @@ impl NomadSource {
     }
 
     fn target(&self, instance: &Value) -> Labels {
-        let (address, port) = (json_text(&instance["Address"]), json_text(&instance["Port"]));
+        let address = json_text(&instance["Address"]);
+        let port = json_text(&instance["Port"]);
         let mut labels = MetaLabels::new("__meta_nomad_");
         labels
             .set_address(&host_and_port(&address, &port))

@@ -25,7 +25,8 @@ impl Parts {
     pub fn update(&self, answers: Vec<(String, Result<Vec<Labels>>)>) -> Result<Vec<Labels>> {
         let mut parts = self.0.lock();
         let mut known = std::mem::take(&mut *parts);
-        let (mut has_answer, mut failure) = (answers.is_empty(), None::<Error>);
+        let mut has_answer = answers.is_empty();
+        let mut failure = None::<Error>;
         for (name, answer) in answers {
             let part = match answer {
                 Ok(targets) => {

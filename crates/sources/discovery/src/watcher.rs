@@ -92,7 +92,9 @@ impl Discovery {
         let errors = Arc::new(Mutex::new(vec![None; sources.len()]));
         let mut tasks = base::task::Group::new();
         for (at, source) in sources.into_iter().enumerate() {
-            let (found, errors, sender) = (found.clone(), errors.clone(), sender.clone());
+            let found = found.clone();
+            let errors = errors.clone();
+            let sender = sender.clone();
             let source = Arc::<dyn Source>::from(source);
             let searched = source.clone();
             let was_asked = AtomicBool::new(false);
@@ -182,7 +184,8 @@ config::discoveries! { [define_sources] {} }
 
 /// Passes on the targets of `source` again and again, or the reason why they cannot be found. Never returns.
 async fn watch(source: Arc<dyn Source>, publish: Arc<Publish>) {
-    let (name, mut last_error) = (masked::url(&source.name()), None);
+    let name = masked::url(&source.name());
+    let mut last_error = None;
     loop {
         match source.find().await {
             Ok(targets) if targets.len() > TARGETS_MAX => {

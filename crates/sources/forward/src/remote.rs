@@ -92,8 +92,10 @@ impl Remote {
     pub fn spawn(self, queue: BatchQueue, clock: Clock, descriptions: Arc<Descriptions>) -> JoinHandle<()> {
         let remote = Arc::new(tokio::sync::Mutex::new(self));
         base::task::spawn_restarting("remote_write", move || {
-            let (remote, queue, clock, descriptions) =
-                (remote.clone(), queue.clone(), clock.clone(), descriptions.clone());
+            let remote = remote.clone();
+            let queue = queue.clone();
+            let clock = clock.clone();
+            let descriptions = descriptions.clone();
             async move { remote.lock().await.run(queue, clock, descriptions).await }
         })
     }
@@ -188,7 +190,8 @@ impl Remote {
                 }
                 Verdict::Refused | Verdict::Blocked | Verdict::Unknown | Verdict::Limited => {
                     self.metrics.failed.add(request.samples as f64);
-                    let (samples, reason) = (request.samples, answer.reason());
+                    let samples = request.samples;
+                    let reason = answer.reason();
                     tracing::error!(remote = self.name, samples, "the server rejects samples: {reason}");
                 }
             }

@@ -317,7 +317,8 @@ async fn version_2_sends_descriptions_with_the_series() {
     remote.protobuf_message = "io.prometheus.write.v2.Request".to_owned();
     let forwarder = Forwarder::new(directory.path().join("queue"), Registry::default(), Clock::System);
     forwarder.describe_with(|| {
-        let (name, kind) = ("calls".to_owned(), wire::series::MetricType::Counter);
+        let name = "calls".to_owned();
+        let kind = wire::series::MetricType::Counter;
         vec![MetricDescription { name, kind, help: "Calls.".to_owned(), unit: String::new() }]
     });
     forwarder.apply(&global, std::slice::from_ref(&remote)).unwrap();

@@ -71,7 +71,8 @@ impl Record {
     pub fn header(&self, name: &str) -> Option<Bytes> {
         let mut headers = Reader(self.headers.clone());
         for _ in 0..headers.varint().ok()? {
-            let (found, value) = (headers.varint_bytes().ok()?, headers.varint_bytes().ok()?);
+            let found = headers.varint_bytes().ok()?;
+            let value = headers.varint_bytes().ok()?;
             if found.eq_ignore_ascii_case(name.as_bytes()) {
                 return Some(value);
             }
@@ -117,8 +118,8 @@ pub fn encode(records: &[Record], compression: Compression) -> Result<Vec<u8>> {
     let first_ms = records.first().map_or(0, |record| record.time_ms);
     // `all` collects the encoded records. `start` is scratch space for the fields before a record's value,
     // whose size is needed for the record's length prefix.
-    let (mut all, mut start) =
-        (Writer(Vec::with_capacity(records.iter().map(Record::bytes).sum())), Writer::default());
+    let mut all = Writer(Vec::with_capacity(records.iter().map(Record::bytes).sum()));
+    let mut start = Writer::default();
     for (at, record) in (0..).zip(records) {
         start.0.clear();
         start.raw(&[0; RECORD_ATTRIBUTES_BYTES]).varint(record.time_ms - first_ms).varint(at);
@@ -133,9 +134,11 @@ pub fn encode(records: &[Record], compression: Compression) -> Result<Vec<u8>> {
         all.raw(&start.0).raw(&record.value).raw(headers);
     }
     let body = compression.compress(all.0)?;
-    let (count, last_ms) = (records.len() as i32, records.iter().map(|record| record.time_ms).max());
+    let count = records.len() as i32;
+    let last_ms = records.iter().map(|record| record.time_ms).max();
     let mut out = Writer(Vec::with_capacity(HEADER_BYTES + body.len()));
-    let (base_offset, checksum_placeholder) = (0, 0);
+    let base_offset = 0;
+    let checksum_placeholder = 0;
     let length = (HEADER_BYTES - LENGTH_END + body.len()) as i32;
     out.i64(base_offset).i32(length).i32(NO_EPOCH).raw(&[VERSION]).i32(checksum_placeholder);
     out.i16(compression as i16).i32(count - 1).i64(first_ms).i64(last_ms.unwrap_or(0));
@@ -241,7 +244,8 @@ impl Iterator for Batches {
 
     fn next(&mut self) -> Option<Batch> {
         let mut start = Reader(self.rest.clone());
-        let (offset, length) = (start.i64().ok()?, start.bytes().ok()?.len());
+        let offset = start.i64().ok()?;
+        let length = start.bytes().ok()?.len();
         let bytes = self.rest.split_to(LENGTH_END + length);
         let (end, records) = self.open(&bytes, offset);
         let leader_epoch = match bytes[LENGTH_END..] {
@@ -262,7 +266,8 @@ impl Records {
     fn read(&mut self) -> Result<Record> {
         let Header { offset, attributes, first_ms, last_ms, last_delta, .. } = self.header;
         let mut fields = Reader(self.rest.varint_bytes()?);
-        let (after_ms, delta) = (fields.skip(RECORD_ATTRIBUTES_BYTES)?.varint()?, fields.varint()?);
+        let after_ms = fields.skip(RECORD_ATTRIBUTES_BYTES)?.varint()?;
+        let delta = fields.varint()?;
         if !(0..=i64::from(last_delta)).contains(&delta) {
             return Err(Error::corrupt("the offset of a record is outside of its batch"));
         }

@@ -125,7 +125,8 @@ impl Client {
         if throttle.is_zero() {
             return;
         }
-        let (mut throttles, now) = (self.throttles.lock(), Instant::now());
+        let mut throttles = self.throttles.lock();
+        let now = Instant::now();
         throttles.retain(|_, end| *end > now);
         throttles.insert((address.to_owned(), key), now + throttle.min(THROTTLE_MAX));
         self.warn(&format!(
@@ -188,7 +189,8 @@ fn seed(text: &str) -> Result<String> {
 /// Returns the TLS settings and SASL credentials that `config` asks for. Without a `type`, each is used if
 /// any of its settings is present.
 fn security(config: &KafkaAuthenticationConfig) -> Result<(Option<TlsClientConfig>, Option<Sasl>)> {
-    let (sasl, mut tls) = (&config.sasl_config, config.tls_config.clone());
+    let sasl = &config.sasl_config;
+    let mut tls = config.tls_config.clone();
     let inline = [
         (&mut tls.ca_file, &sasl.ca_file),
         (&mut tls.cert_file, &sasl.cert_file),

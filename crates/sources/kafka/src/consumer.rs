@@ -123,13 +123,15 @@ impl Consumer {
         if config.group_id.is_empty() {
             return Err(Error::invalid("group_id must not be empty"));
         }
-        let (beat, session) = (config.heartbeat_interval, config.session_timeout);
+        let beat = config.heartbeat_interval;
+        let session = config.session_timeout;
         if beat.ns() <= 0 || beat.ns() >= session.ns() {
             return Err(Error::invalid(format!(
                 "heartbeat_interval of {beat} must be above 0 and below session_timeout of {session}"
             )));
         }
-        let (bytes, bytes_max) = (config.max_fetch_size.0, ANSWER_BYTES_MAX as u64 / 2);
+        let bytes = config.max_fetch_size.0;
+        let bytes_max = ANSWER_BYTES_MAX as u64 / 2;
         if !(1..=bytes_max).contains(&bytes) || config.max_fetch_wait.ns() < base::unit::MS_NS {
             return Err(Error::invalid(format!(
                 "max_fetch_size of {bytes} bytes must be from 1 to {bytes_max}, and max_fetch_wait of {} at least 1ms",

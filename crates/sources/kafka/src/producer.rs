@@ -112,7 +112,8 @@ impl Producer {
                 }
             };
             if !can_produce {
-                let (section, name) = (section(signal), &config.encoding);
+                let section = section(signal);
+                let name = &config.encoding;
                 return Err(Error::invalid(format!(
                     "{section}.encoding of a producer is empty, otlp_proto or otlp_json, not {name:?}"
                 )));
@@ -218,7 +219,8 @@ impl Producer {
         for (partition, queue) in pending.queues.split_off(&partitions) {
             pending.queues.entry(partition % partitions).or_default().extend(queue);
         }
-        let (mut leaders, mut result) = (Vec::new(), Ok(()));
+        let mut leaders = Vec::new();
+        let mut result = Ok(());
         for (partition, queue) in &mut pending.queues {
             let id = PartitionId { topic: pending.topic.to_owned(), index: *partition as i32 };
             let Some(leader) = layout.leader(&id).address.as_deref() else {
@@ -233,8 +235,8 @@ impl Producer {
         let compression = *self.compression.lock();
         // `requests` has the batches for each leader, and `sizes` the record count and bytes of each batch
         // that is still unanswered.
-        let (mut requests, mut sizes) =
-            (BTreeMap::<&str, Vec<(PartitionId, Vec<u8>)>>::new(), BTreeMap::new());
+        let mut requests = BTreeMap::<&str, Vec<(PartitionId, Vec<u8>)>>::new();
+        let mut sizes = BTreeMap::new();
         for (leader, id, queue) in leaders {
             let batches = requests.entry(leader).or_default();
             let used: usize = batches.iter().map(|(_, batch)| batch.len() + PARTITION_BYTES).sum();

@@ -262,7 +262,8 @@ fn from_kubeconfig(file: &str, options: &mut ClientOptions) -> Result<String> {
     let context = named("contexts", &config["current-context"]);
     let cluster = named("clusters", &context["context"]["cluster"]);
     let user = named("users", &context["context"]["user"]);
-    let (cluster, user) = (&cluster["cluster"], &user["user"]);
+    let cluster = &cluster["cluster"];
+    let user = &user["user"];
     let server =
         cluster["server"].as_str().ok_or_else(|| invalid("names no server for its current-context"))?;
     if !user["exec"].is_null() || !user["auth-provider"].is_null() {

@@ -23,7 +23,8 @@ impl ClusterEvents {
     /// [`base::ErrorKind::Invalid`] without a cluster, and failures of its API server.
     pub fn start(config: &KubernetesDiscoveryConfig) -> BoxFuture<'_, Result<Self>> {
         Box::pin(async move {
-            let (api, objects) = (Arc::new(Api::new(config)?), Arc::new(Objects::default()));
+            let api = Arc::new(Api::new(config)?);
+            let objects = Arc::new(Objects::default());
             let changes = Mutex::new(objects.subscribe());
             let tasks = objects.list_and_watch(&api, api.urls(Resource::Events, &config.selectors)).await?;
             Ok(Self { objects, changes, _tasks: tasks })

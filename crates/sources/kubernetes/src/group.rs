@@ -130,7 +130,8 @@ mod tests {
 
     #[test]
     fn shares_are_even_and_only_that_of_a_leaving_member_moves() {
-        let (before, after) = (owners(&["a", "b", "c"], "other"), owners(&["a", "c"], ""));
+        let before = owners(&["a", "b", "c"], "other");
+        let after = owners(&["a", "c"], "");
         for name in ["a", "b", "c"] {
             assert!((900..1100).contains(&before.iter().filter(|owner| *owner == name).count()));
         }

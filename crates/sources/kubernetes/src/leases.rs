@@ -174,7 +174,8 @@ impl Membership {
     /// Runs `step` and publishes the result to `group`, whenever a renewal is due, a watched Lease changes,
     /// or the group's Lease expires. Never returns.
     async fn take_part(&self, state: &mut State, group: &Group, report: &Report) {
-        let (mut next, mut is_alone) = (Instant::now(), false);
+        let mut next = Instant::now();
+        let mut is_alone = false;
         state.watcher.ready().await;
         loop {
             let is_due = Instant::now() >= next;
@@ -193,7 +194,8 @@ impl Membership {
             state
                 .leadership
                 .take_if(|leadership| leadership.renewed + self.duration * 5 / 6 <= Instant::now());
-            let (name, members) = (self.name.clone(), state.members.clone());
+            let name = self.name.clone();
+            let members = state.members.clone();
             let is_forbidden = result.is_err_and(|error| error.kind() == ErrorKind::Invalid);
             is_alone = self.is_optional && members.is_empty() && (is_forbidden || is_alone);
             let is_elected = state.leadership.is_some();
@@ -262,7 +264,8 @@ impl Membership {
         let mut members = state.members.clone();
         members.retain(|name| name != holder && *name != self.name);
         members.push(self.name.clone());
-        let (renewed, version) = (Instant::now(), lease.as_ref().map(|lease| lease.version.as_str()));
+        let renewed = Instant::now();
+        let version = lease.as_ref().map(|lease| lease.version.as_str());
         let Some(taken) = self.write_group(&self.name, &members, version).await? else { return Ok(()) };
         tracing::info!(group = self.group, "this agent is the elected one");
         if is_other {
@@ -280,7 +283,8 @@ impl Membership {
     /// Renews the Lease of the group when that is due or the members have changed.
     async fn lead(&self, state: &mut State, is_due: bool) -> Result<()> {
         let Some(leadership) = &mut state.leadership else { return Ok(()) };
-        let (mut members, mut expired) = (leadership.lease.members.clone(), Vec::new());
+        let mut members = leadership.lease.members.clone();
+        let mut expired = Vec::new();
         if leadership.leases.is_listed() {
             let mut old = std::mem::take(&mut leadership.seen);
             for lease in leadership.leases.all().iter().filter(|lease| lease.holder != self.name) {

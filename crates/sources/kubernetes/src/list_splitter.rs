@@ -70,7 +70,8 @@ mod tests {
     use serde_json::{Value, json};
 
     fn split(text: &[u8], size: usize) -> Option<Value> {
-        let (mut splitter, mut items) = (ListSplitter::default(), Vec::<Value>::new());
+        let mut splitter = ListSplitter::default();
+        let mut items = Vec::<Value>::new();
         let mut found = |item: &[u8]| {
             items.push(serde_json::from_slice(item).unwrap());
             Ok(())

@@ -41,11 +41,15 @@ impl OwnCluster {
         keys: &'a BTreeSet<String>,
     ) -> BoxFuture<'a, Result<BTreeMap<String, String>>> {
         Box::pin(async move {
-            let (mut objects, mut found) = (BTreeMap::new(), BTreeMap::new());
+            let mut objects = BTreeMap::new();
+            let mut found = BTreeMap::new();
             for key in keys {
                 let mut parts = key.splitn(4, '/');
                 let mut part = || parts.next().unwrap_or_default();
-                let (kind, namespace, name, field) = (part(), part(), part(), part());
+                let kind = part();
+                let namespace = part();
+                let name = part();
+                let field = part();
                 let path = format!("/api/v1/namespaces/{namespace}/{kind}s/{name}");
                 if !objects.contains_key(&path) {
                     let missing =
@@ -78,7 +82,8 @@ impl OwnCluster {
             let answer = self.api.client().send(request).await;
             let answer =
                 answer.map_err(|error| Error::unavailable(format!("no answer from {url}: {error}")))?;
-            let (status, body) = (answer.status(), network::read_body(answer, MESSAGE_BYTES_MAX).await?);
+            let status = answer.status();
+            let body = network::read_body(answer, MESSAGE_BYTES_MAX).await?;
             let object = serde_json::from_slice::<Value>(&body);
             match status {
                 StatusCode::NOT_FOUND => Ok(None),

@@ -55,7 +55,8 @@ impl PodLogs {
     /// [`base::ErrorKind::Invalid`] without a cluster, and failures of its API server.
     pub fn start(config: &KubernetesDiscoveryConfig) -> BoxFuture<'_, Result<Self>> {
         Box::pin(async move {
-            let (api, objects) = (Arc::new(Api::new(config)?), Arc::new(Objects::default()));
+            let api = Arc::new(Api::new(config)?);
+            let objects = Arc::new(Objects::default());
             let changes = objects.subscribe();
             let tasks = objects.list_and_watch(&api, api.urls(Resource::Pods, &config.selectors)).await?;
             Ok(Self { api, pods: objects, changes, _tasks: tasks })

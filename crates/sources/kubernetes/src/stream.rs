@@ -117,7 +117,8 @@ impl<'a> Pages<'a> {
                 return Ok(Some(object));
             }
             let Some(token) = &self.token else { return Ok(None) };
-            let (mut items, mut bytes) = (VecDeque::new(), 0);
+            let mut items = VecDeque::new();
+            let mut bytes = 0;
             let mut found = |item: &[u8]| {
                 bytes += item.len();
                 if bytes > PAGE_BYTES_MAX {

@@ -182,7 +182,8 @@ impl Objects {
         url: &str,
         seen: &str,
     ) -> Result<Option<(BTreeMap<String, KeptPart>, String)>> {
-        let (mut found, mut token) = (BTreeMap::new(), String::new());
+        let mut found = BTreeMap::new();
+        let mut token = String::new();
         loop {
             let start = if token.is_empty() { PageStart::Cache(seen) } else { PageStart::Token(&token) };
             let mut add = |json: &[u8]| -> Result<()> {
@@ -205,7 +206,8 @@ impl Objects {
         api: &Arc<Api>,
         urls: Vec<String>,
     ) -> Result<base::task::Group> {
-        let (mut usable, mut tasks) = (urls.len(), base::task::Group::new());
+        let mut usable = urls.len();
+        let mut tasks = base::task::Group::new();
         for url in urls {
             let version = self.list(api, &url, "").await;
             if let Err(error) = &version {
@@ -231,7 +233,8 @@ impl Objects {
         url: String,
         mut version: Option<String>,
     ) {
-        let (objects, api) = (self.clone(), api.clone());
+        let objects = self.clone();
+        let api = api.clone();
         tasks.spawn_restarting("kubernetes_watch", move || {
             objects.clone().watch(api.clone(), url.clone(), version.take())
         });
@@ -239,7 +242,8 @@ impl Objects {
 
     /// Applies changes from `version` on, and announces them. Without a version, the objects are listed before. Never returns.
     async fn watch(self: Arc<Self>, api: Arc<Api>, url: String, version: Option<String>) {
-        let (mut failures, mut is_listed) = (0, version.is_some());
+        let mut failures = 0;
+        let mut is_listed = version.is_some();
         // The newest known version. Lists ask for at least this version, because the cache of another API
         // server may lag, and a list from there must not undo changes.
         let mut seen = version.unwrap_or_default();

@@ -79,7 +79,8 @@ fn is_request(line: &[u8]) -> bool {
 /// Returns the offset and kind of the first level in `line`. A word in capitals always counts. A word in
 /// lower case counts only after `[` or `=`, or before `]` or `:`.
 fn first_level(line: &[u8]) -> Option<(usize, Header)> {
-    let (head, mut start) = (&line[..line.len().min(LEVEL_BYTES_MAX)], 0);
+    let head = &line[..line.len().min(LEVEL_BYTES_MAX)];
+    let mut start = 0;
     for word in head.split(|byte| !byte.is_ascii_alphabetic()) {
         let is_in = |levels: &[&str]| levels.iter().any(|level| word.eq_ignore_ascii_case(level.as_bytes()));
         let is_marked = word.iter().all(u8::is_ascii_uppercase)

@@ -137,7 +137,8 @@ impl Part {
 
     /// The relation of `line` to `entry`, which ends in this part.
     pub fn relation(self, entry: &[u8], line: &[u8]) -> Relation {
-        let (first, line) = (&*without_colors(first_line(entry)), &*without_colors(line));
+        let first = &*without_colors(first_line(entry));
+        let line = &*without_colors(line);
         let has_one_line = || memchr::memrchr(b'\n', entry).is_none();
         if line.trim_ascii().is_empty() {
             return Relation::Continues;

@@ -82,7 +82,8 @@ fn end_of_string(text: &[u8], start: usize) -> usize {
 
 /// The value that begins at `start`.
 fn value_at(text: &[u8], start: usize) -> Range<usize> {
-    let (mut at, mut depth) = (start, 0usize);
+    let mut at = start;
+    let mut depth = 0usize;
     while let Some(byte) = text.get(at) {
         match byte {
             b'"' => {

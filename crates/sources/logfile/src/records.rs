@@ -57,7 +57,8 @@ impl<'a> Records<'a> {
         let lines = lines_of(start);
         let Some(mut splitter) = self.splitter.clone() else {
             // `open` is the parser state of a table row that continues on the next line.
-            let (mut records, mut open) = (Vec::<Vec<u8>>::new(), None);
+            let mut records = Vec::<Vec<u8>>::new();
+            let mut open = None;
             for line in lines.filter(|line| !line.is_empty()) {
                 match records.last_mut().filter(|_| open.is_some()) {
                     Some(row) => row.extend(b"\n".iter().chain(line)),

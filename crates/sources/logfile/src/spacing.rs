@@ -190,7 +190,8 @@ impl FileSpacer {
         if ts_ns % SECOND_NS == 0 {
             return spaced_ns;
         }
-        let (key, [newer, older]) = (self.spacer.hasher.hash_one((ts_ns, text)), &mut self.generations);
+        let key = self.spacer.hasher.hash_one((ts_ns, text));
+        let [newer, older] = &mut self.generations;
         if newer.offsets_ns.len() >= self.generation_lines {
             self.forgotten.include(older.times_ns, older.free_offset_ns);
             *older = std::mem::take(newer);

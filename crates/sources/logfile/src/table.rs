@@ -27,10 +27,12 @@ impl Row {
     pub fn detect<'a>(lines: impl Iterator<Item = &'a [u8]> + Clone) -> Option<Self> {
         let start = |separator| Self { separator, state: State::CellStart, cells: 1, has_quotes: false };
         b",;\t".map(start).into_iter().find(|start| {
-            let (mut row, mut rows) = (*start, Vec::new());
+            let mut row = *start;
+            let mut rows = Vec::new();
             // `open_lines` counts the lines of the unfinished row. `has_long_row` says that a multi-line row
             // has ended.
-            let (mut open_lines, mut has_long_row) = (0_usize, false);
+            let mut open_lines = 0_usize;
+            let mut has_long_row = false;
             for line in lines.clone().filter(|line| !line.is_empty()) {
                 if row.ends_with(line) {
                     rows.push(std::mem::replace(&mut row, *start));

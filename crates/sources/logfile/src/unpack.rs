@@ -59,7 +59,8 @@ fn only_member(file: File) -> io::Result<Option<Box<dyn Read>>> {
     }
     let member = zip.by_index_raw(0)?;
     let start = member.data_start().filter(|_| !member.encrypted());
-    let (method, bytes) = (member.compression(), member.compressed_size());
+    let method = member.compression();
+    let bytes = member.compressed_size();
     drop(member);
     let Some(start) = start else { return Ok(None) };
     let mut file = zip.into_inner();

@@ -155,7 +155,8 @@ impl<T: Clone> Pipeline<T> {
         now_ns: i64,
         out: &mut Vec<(LogRecord, T)>,
     ) {
-        let (report, joined) = (self.report, tokens.later.len());
+        let report = self.report;
+        let joined = tokens.later.len();
         while let Some(operator) = self.operators.get_mut(at) {
             let next = operator.apply(&mut record, now_ns).unwrap_or_else(|error| {
                 operator.errors.note(error, now_ns);

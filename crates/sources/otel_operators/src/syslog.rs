@@ -72,7 +72,8 @@ pub fn split_structured_data(mut rest: &str) -> Option<(Vec<Element<'_>>, &str)>
 
 /// Returns the unescaped text before the closing quote, and the text after it.
 fn parameter_value(quoted: &str) -> Option<(String, &str)> {
-    let (mut value, mut letters) = (String::new(), quoted.chars());
+    let mut value = String::new();
+    let mut letters = quoted.chars();
     loop {
         match letters.next()? {
             '"' => return Some((value, letters.as_str())),

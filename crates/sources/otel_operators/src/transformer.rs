@@ -46,7 +46,8 @@ fn add(keys: &Keys) -> Option<Edit> {
             field.set(record, value)
         }));
     }
-    let (field, value) = (field?, from_json(&value));
+    let field = field?;
+    let value = from_json(&value);
     Some(Box::new(move |record| field.set(record, value.clone())))
 }
 

@@ -97,7 +97,8 @@ fn duration_ns(record: &mut Record<'_>) -> f64 {
 
 pub(crate) fn status_code(record: &mut Record<'_>) -> u64 {
     let status = record.text(span::STATUS);
-    let (mut fields, mut code) = (FieldReader::new(&status, "status"), 0);
+    let mut fields = FieldReader::new(&status, "status");
+    let mut code = 0;
     while let Ok(Some(field)) = fields.next_field() {
         if let (span::STATUS_CODE, FieldValue::Varint(value)) = field {
             code = value;

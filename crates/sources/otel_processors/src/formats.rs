@@ -21,7 +21,8 @@ pub enum Quotes {
 /// # Errors
 /// A misplaced quote with [`Quotes::Strict`].
 pub fn csv_fields(row: &str, delimiter: char, quotes: Quotes) -> Result<Vec<String>> {
-    let (mut fields, mut letters) = (Vec::new(), row.chars().peekable());
+    let mut fields = Vec::new();
+    let mut letters = row.chars().peekable();
     let is_strict = quotes == Quotes::Strict;
     loop {
         let mut field = String::new();
@@ -58,7 +59,9 @@ pub fn key_value_pairs(text: &str, delimiter: &str, pair_delimiter: &str) -> Res
     if text.is_empty() || delimiter.is_empty() || pair_delimiter.is_empty() || delimiter == pair_delimiter {
         return Err(Error::invalid("key-value pairs need a text and two different delimiters"));
     }
-    let (mut map, mut pair, mut rest) = (UniquePairs::default(), String::new(), text);
+    let mut map = UniquePairs::default();
+    let mut pair = String::new();
+    let mut rest = text;
     while !rest.is_empty() {
         pair.clear();
         rest = read_unquoted(rest, pair_delimiter, &mut pair)?;
@@ -76,7 +79,8 @@ pub fn key_value_pairs(text: &str, delimiter: &str, pair_delimiter: &str) -> Res
 /// Appends the text before the first unquoted `end` to `out`, with its quotes removed. Returns the text after
 /// `end`.
 fn read_unquoted<'t>(text: &'t str, end: &str, out: &mut String) -> Result<&'t str> {
-    let (mut quote, mut is_escaped) = (None, false);
+    let mut quote = None;
+    let mut is_escaped = false;
     for (at, letter) in text.char_indices() {
         if quote.is_none()
             && let Some(rest) = text[at..].strip_prefix(end)

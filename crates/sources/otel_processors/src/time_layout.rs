@@ -126,7 +126,8 @@ pub(crate) fn go_layout(format: &str) -> Result<String> {
 }
 
 fn translate(format: &str, preferred: impl Fn(char) -> Option<&'static str>) -> Result<String> {
-    let (mut out, mut letters) = (String::with_capacity(2 * format.len()), format.chars());
+    let mut out = String::with_capacity(2 * format.len());
+    let mut letters = format.chars();
     while let Some(letter) = letters.next() {
         if letter != '%' {
             out.push(letter);

@@ -30,7 +30,8 @@ impl ClusterReceiver {
         refuse_entity_events(keys);
         choice(keys, "distribution", &["kubernetes"]);
         keys.only("metadata_exporters", &json!([]), "the agent has no exporter for metadata; remove the key");
-        let (mut namespaces, single) = (keys.texts("namespaces"), keys.text("namespace"));
+        let mut namespaces = keys.texts("namespaces");
+        let single = keys.text("namespace");
         if namespaces.is_empty() {
             namespaces.extend(single.filter(|name| !name.is_empty()));
         }
@@ -54,7 +55,8 @@ impl ClusterReceiver {
             namespaces: self.namespaces.clone(),
             ..ObjectQuery::new(kind.api_version, kind.plural)
         };
-        let (catalog, node_metrics) = (self.catalog.clone(), self.node_metrics.clone());
+        let catalog = self.catalog.clone();
+        let node_metrics = self.node_metrics.clone();
         Some(ObjectWatcher::start(api, &query, move |object| {
             let mut resources = kind.measure(&object, &node_metrics);
             catalog.select(&mut resources);
@@ -66,7 +68,8 @@ impl ClusterReceiver {
 impl Receiver for ClusterReceiver {
     fn collect<'a>(&'a self, output: &'a dyn Output) -> BoxFuture<'a, Result<()>> {
         Box::pin(async move {
-            let (api, start_ns) = (self.access.connect()?, output.now_ns());
+            let api = self.access.connect()?;
+            let start_ns = output.now_ns();
             let mut watchers: Vec<_> = KINDS.iter().filter_map(|kind| self.watch(&api, kind)).collect();
             for watcher in &mut watchers {
                 watcher.ready().await;

@@ -128,7 +128,8 @@ impl Creator {
         for observer in &self.observers {
             let api = observer.access.connect()?;
             for (query, endpoints) in &observer.queries {
-                let (creator, endpoints) = (self.clone(), *endpoints);
+                let creator = self.clone();
+                let endpoints = *endpoints;
                 watchers.push(ObjectWatcher::start(&api, query, move |object| {
                     Some(creator.discover(&object, endpoints(&object)))
                 }));

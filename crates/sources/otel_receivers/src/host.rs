@@ -92,7 +92,8 @@ impl HostReceiver {
             ticks.tick().await;
             let measured = tokio::time::timeout(self.timeout, async {
                 // The thread holds the lock, so that a read that hangs blocks only one thread.
-                let (mut measure, host) = (scraper.measure.clone().lock_owned().await, self.host.clone());
+                let mut measure = scraper.measure.clone().lock_owned().await;
+                let host = self.host.clone();
                 let mut scrape = Scrape { boot_ns, now_ns: output.now_ns(), ..Scrape::default() };
                 base::task::run_blocking(move || (measure(&host, &mut scrape), scrape)).await
             });

@@ -32,15 +32,14 @@ pub struct KubeletReceiver {
 impl KubeletReceiver {
     /// Takes the settings, and notes their errors in `keys`.
     pub fn new(keys: &Keys) -> Self {
-        let (catalog, node) = (summary::catalog(keys), keys.text("node").unwrap_or_default());
+        let catalog = summary::catalog(keys);
+        let node = keys.text("node").unwrap_or_default();
         let api = keys.has("k8s_api_config").then(|| ApiAccess::read(&keys.section("k8s_api_config")));
         if catalog.wants(".node.utilization") && (api.is_none() || node.is_empty()) {
             keys.refuse("node", "the metrics *.node.utilization need both node and k8s_api_config");
         }
-        let (labels, interfaces) = (
-            choices(keys, "extra_metadata_labels", &["container.id", "k8s.volume.type"]),
-            keys.section("collect_all_network_interfaces"),
-        );
+        let labels = choices(keys, "extra_metadata_labels", &["container.id", "k8s.volume.type"]);
+        let interfaces = keys.section("collect_all_network_interfaces");
         let groups = choices(keys, "metric_groups", &["node", "pod", "container", "volume"]);
         let selection = Selection {
             groups: if keys.peek()["metric_groups"].is_null() {
@@ -56,7 +55,8 @@ impl KubeletReceiver {
             has_volume_type: labels.contains(&"k8s.volume.type"),
         };
         let endpoint = keys.text("endpoint").unwrap_or_default();
-        let (schedule, timeout) = (Schedule::read(keys, 10), scrape_timeout(keys));
+        let schedule = Schedule::read(keys, 10);
+        let timeout = scrape_timeout(keys);
         Self {
             direct: direct_access(keys, &endpoint),
             endpoint,
@@ -110,10 +110,8 @@ impl KubeletReceiver {
         metadata.volumes.retain(|(uid, _), _| pods.iter().any(|pod| pod["metadata"]["uid"] == *uid));
         for pod in pods {
             for volume in items(&pod["spec"]["volumes"]) {
-                let (claim, namespace) = (
-                    text(&volume["persistentVolumeClaim"]["claimName"]),
-                    text(&pod["metadata"]["namespace"]),
-                );
+                let claim = text(&volume["persistentVolumeClaim"]["claimName"]);
+                let namespace = text(&pod["metadata"]["namespace"]);
                 let key = (text(&pod["metadata"]["uid"]).to_owned(), claim.to_owned());
                 if !is_object_name(claim) || !is_object_name(namespace) || metadata.volumes.contains_key(&key)
                 {
@@ -180,8 +178,9 @@ impl Receiver for KubeletReceiver {
             let kubelet =
                 self.direct.as_ref().map_or_else(|| ApiAccess::KubeConfig.connect(), KubernetesApi::new)?;
             let api = self.api.map(ApiAccess::connect).transpose()?;
-            let (mut ticks, mut metadata, start_ns) =
-                (self.schedule.ticks(), Metadata::default(), output.now_ns());
+            let mut ticks = self.schedule.ticks();
+            let mut metadata = Metadata::default();
+            let start_ns = output.now_ns();
             loop {
                 ticks.tick().await;
                 let scraped = tokio::time::timeout(

@@ -219,7 +219,8 @@ impl Catalog {
 
     /// Sends resources that have passed [`Catalog::select`].
     pub async fn emit(&self, resources: Vec<&Resource>, start_ns: i64, output: &dyn Output) -> Result<()> {
-        let (mut body, now_ns) = (Vec::new(), output.now_ns());
+        let mut body = Vec::new();
+        let now_ns = output.now_ns();
         for (at, resource) in resources.iter().enumerate() {
             put_message(&mut body, 1, |out| {
                 self.encode(resource, [resource.start_ns.unwrap_or(start_ns), now_ns], out);

@@ -229,7 +229,8 @@ impl ObjectReader<'_> {
     /// Lists and sends all objects, and returns the resource version of the list. With `change`, each object
     /// is sent as a watch event of that type.
     async fn pull(&self, change: Option<&str>) -> Result<String> {
-        let (mut pages, mut body) = (self.api.pages(&self.path), Vec::new());
+        let mut pages = self.api.pages(&self.path);
+        let mut body = Vec::new();
         while let Some(object) = pages.next_object().await? {
             self.encode(change, &object, &mut body);
             if body.len() >= REQUEST_BYTES {
@@ -248,7 +249,8 @@ impl ObjectReader<'_> {
             None => self.api.list_version(&self.path).await?,
         };
         *version = Some(latest.clone());
-        let (mut changes, mut body) = (self.api.changes(&self.path, &latest).await?, Vec::new());
+        let mut changes = self.api.changes(&self.path, &latest).await?;
+        let mut body = Vec::new();
         loop {
             // Changes that have already arrived are batched into one write to disk. The batch is stored when
             // it is full, or when no further change is ready.

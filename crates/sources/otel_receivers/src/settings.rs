@@ -100,8 +100,8 @@ impl Pattern {
 
     /// Reads a section such as `{match_type: strict, devices: [a]}`.
     fn section(keys: &Keys, list: &str) -> Vec<Self> {
-        let (texts, is_strict) =
-            (keys.texts(list), choice(keys, "match_type", &["strict", "regexp"]) == "strict");
+        let texts = keys.texts(list);
+        let is_strict = choice(keys, "match_type", &["strict", "regexp"]) == "strict";
         if !texts.is_empty() && !keys.has("match_type") {
             keys.refuse("match_type", "set it to strict or regexp");
         }

@@ -98,7 +98,8 @@ fn hexadecimal_der(text: &[u8]) -> String {
 
 /// Escapes a value as RFC 2253 does.
 fn escaped(text: &[u8]) -> String {
-    let (text, mut out) = (String::from_utf8_lossy(text), String::new());
+    let text = String::from_utf8_lossy(text);
+    let mut out = String::new();
     for (at, character) in text.char_indices() {
         let is_special = match character {
             ' ' => at == 0 || at + 1 == text.len(),

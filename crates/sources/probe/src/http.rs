@@ -152,7 +152,8 @@ impl HttpProbe {
             "" => self.body.clone(),
             file => tokio::fs::read(file).await.map_err(failed("cannot read body_file"))?,
         };
-        let (method, cookies) = (self.method.clone(), CookieJar::default());
+        let method = self.method.clone();
+        let cookies = CookieJar::default();
         Ok(Hop {
             url,
             written_path: written_path(&target),

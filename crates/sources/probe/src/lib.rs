@@ -174,7 +174,8 @@ impl Module {
     ) -> BoxFuture<'a, Report> {
         Box::pin(async move {
             let timeout = if self.timeout.is_zero() { timeout } else { timeout.min(self.timeout) };
-            let (mut report, start) = (Report::default(), Instant::now());
+            let mut report = Report::default();
+            let start = Instant::now();
             let probing = async {
                 match &self.kind {
                     ModuleKind::Http(probe) => probe.run(target, allowed, &mut report).await,

@@ -29,7 +29,8 @@ struct Step {
 impl TcpProbe {
     pub fn new(config: &TcpProbeConfig) -> Result<Self> {
         let step = |config: &QueryResponseConfig| {
-            let (expect_bytes, send) = (payload_bytes(&config.expect_bytes)?, payload_bytes(&config.send)?);
+            let expect_bytes = payload_bytes(&config.expect_bytes)?;
+            let send = payload_bytes(&config.send)?;
             if !config.expect.is_empty() && !expect_bytes.is_empty() {
                 return Err(Error::invalid(
                     "a step of query_response has expect and expect_bytes; remove one",

@@ -63,8 +63,8 @@ async fn with_tls(behind: SocketAddr) -> SocketAddr {
     let key = PrivateKeyDer::from_pem_file(file("server.key")).unwrap();
     let mut config = config.with_no_client_auth().with_single_cert(chain.to_vec(), key).unwrap();
     config.alpn_protocols = vec![b"h2".to_vec(), b"http/1.1".to_vec()];
-    let (acceptor, (listener, address)) =
-        (tokio_rustls::TlsAcceptor::from(Arc::new(config)), listener().await);
+    let acceptor = tokio_rustls::TlsAcceptor::from(Arc::new(config));
+    let (listener, address) = listener().await;
     tokio::spawn(async move {
         while let Ok((stream, _)) = listener.accept().await {
             let Ok(mut stream) = acceptor.accept(stream).await else { continue };
@@ -157,7 +157,8 @@ async fn dialogues_follow_their_steps() {
     let (listener, server) = listener().await;
     tokio::spawn(async move {
         while let Ok((stream, _)) = listener.accept().await {
-            let (mut stream, mut line) = (BufReader::new(stream), String::new());
+            let mut stream = BufReader::new(stream);
+            let mut line = String::new();
             stream.write_all(b"welcome\r\nPING :42\r\n").await.unwrap();
             stream.read_line(&mut line).await.unwrap();
             stream.write_all(if line == "PONG 42\n" { b"+OK\n" } else { b"-NO\n" }).await.unwrap();
@@ -331,8 +332,8 @@ async fn only_a_body_without_a_length_may_end_without_close_notify() {
         key_file: file("server.key"),
         ..Default::default()
     };
-    let (tls, (listener, server)) =
-        (network::PortTls::open("tests", &tls, &[]).unwrap().unwrap(), listener().await);
+    let tls = network::PortTls::open("tests", &tls, &[]).unwrap().unwrap();
+    let (listener, server) = listener().await;
     let module = format!("{{prober: http, http: {{tls_config: {{ca_file: {}}}}}}}", file("authority.pem"));
     for (rest, is_up) in [
         ("\r\nfine", true),

@@ -43,7 +43,8 @@ impl Tls {
         if *config != TlsClientConfig::default() {
             network::client_config(config)?;
         }
-        let (server_name, loaded) = (config.server_name.clone(), Mutex::default());
+        let server_name = config.server_name.clone();
+        let loaded = Mutex::default();
         Ok(Self {
             config: TlsClientConfig { server_name: String::new(), ..config.clone() },
             server_name,

@@ -160,10 +160,12 @@ impl Adaptation {
     ) -> (HashSet<u64, RandomState>, Activity) {
         let mut known = std::mem::take(&mut self.series);
         self.series.reserve(known.len());
-        let (mut written, mut counted, mut changed) = (HashSet::default(), 0, 0);
+        let mut written = HashSet::default();
+        let mut counted = 0;
+        let mut changed = 0;
         for stream in scraped.streams() {
-            let (key, value) =
-                (xxh3_64(stream.labels.bytes()), stream.rows().next().map_or(0, |row| xxh3_64(row.body)));
+            let key = xxh3_64(stream.labels.bytes());
+            let value = stream.rows().next().map_or(0, |row| xxh3_64(row.body));
             let old = known.remove(&key);
             let has_changed = old.as_ref().is_none_or(|old| old.value != value);
             let last =
@@ -192,7 +194,8 @@ impl Adaptation {
         let count = if self.streak.0 == activity { self.streak.1 + 1 } else { 1 };
         self.streak = (activity, count % STEADY_SCRAPES);
         let factor = if count == STEADY_SCRAPES { 2 } else { 1 };
-        let (now, slowest) = (self.interval(usual).0, config.max_interval.0.max(usual.0));
+        let now = self.interval(usual).0;
+        let slowest = config.max_interval.0.max(usual.0);
         let fastest = if config.min_interval.0 > 0 { config.min_interval.0.min(usual.0) } else { usual.0 };
         self.interval = Some(Period(match activity {
             Activity::Nothing => now.saturating_mul(factor).clamp(usual.0, slowest),

@@ -221,7 +221,8 @@ fn final_labels(
     endpoint: &Endpoint,
     sample: &Sample<'_>,
 ) -> Result<Option<Labels>, WireError> {
-    let (mut labels, mut empty_names) = (LabelsBuilder::default(), Vec::new());
+    let mut labels = LabelsBuilder::default();
+    let mut empty_names = Vec::new();
     for (name, value) in series_labels(sample.series, sample.kind)? {
         if labels.get(&name).is_some() {
             return Err(WireError::invalid(format!(

@@ -20,7 +20,8 @@ pub fn reason(settings: &JobSettings, found: &[Labels]) -> String {
     }
     // The targets that pass the most rules are most likely the intended ones. So find the last rule that
     // drops a target, and collect the values on which it does.
-    let (mut last, mut examples) = (None::<(usize, &RelabelConfig)>, BTreeSet::new());
+    let mut last = None::<(usize, &RelabelConfig)>;
+    let mut examples = BTreeSet::new();
     for labels in found {
         let mut labels = discovered_labels(settings, labels);
         let Some((at, rule)) = Relabeling::find_dropping(&settings.target_relabelings, &mut labels) else {
@@ -39,7 +40,9 @@ pub fn reason(settings: &JobSettings, found: &[Labels]) -> String {
 }
 
 fn all_dropped(rule: &RelabelConfig, examples: &str) -> String {
-    let (sources, action, regex) = (rule.source_labels.join(", "), &rule.action, &rule.regex);
+    let sources = rule.source_labels.join(", ");
+    let action = &rule.action;
+    let regex = &rule.regex;
     match sources.rsplit_once("_port_").filter(|_| action == "keep" && rule.source_labels.len() == 1) {
         Some((_, part @ ("name" | "number"))) => {
             format!("no selected target has the port {part} {regex:?}; their port {part}s include {examples}")

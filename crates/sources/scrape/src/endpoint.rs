@@ -42,7 +42,8 @@ pub fn discovered_labels(settings: &JobSettings, found: &Labels) -> LabelsBuilde
     let mut labels = LabelsBuilder::from(found.as_ref());
     labels.retain(|name| found.get(name).is_some_and(|value| !value.is_empty()));
     let flag = |value: bool| if value { "true" } else { "false" };
-    let (interval, timeout) = (settings.interval.prometheus_text(), settings.timeout.prometheus_text());
+    let interval = settings.interval.prometheus_text();
+    let timeout = settings.timeout.prometheus_text();
     for (name, value) in [
         ("job", config.job_name.as_str()),
         (INTERVAL, &interval),
@@ -88,7 +89,8 @@ pub fn endpoint(settings: &JobSettings, found: &Labels) -> Result<Option<Endpoin
         let period = text.parse::<Period>().ok().filter(|period| period.0 > 0);
         period.ok_or_else(|| Error::invalid(format!("{name} is {text:?}, which is no duration")))
     };
-    let (interval, timeout) = (period(INTERVAL)?, period(TIMEOUT)?);
+    let interval = period(INTERVAL)?;
+    let timeout = period(TIMEOUT)?;
     if timeout > interval {
         let text = format!("scrape timeout cannot be greater than scrape interval ({timeout} > {interval})");
         return Err(Error::invalid(text));

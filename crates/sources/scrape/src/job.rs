@@ -215,9 +215,12 @@ impl JobState {
         settings: &Arc<JobSettings>,
         discovery: &Discovery,
     ) -> Result<()> {
-        let (is_ready, found) = (discovery.is_ready(), discovery.targets());
+        let is_ready = discovery.is_ready();
+        let found = discovery.targets();
         let mut failure = discovery.error().map(|error| format!("service discovery fails: {error}"));
-        let (mut endpoints, mut dropped, mut dropped_count) = (BTreeMap::new(), Vec::new(), 0);
+        let mut endpoints = BTreeMap::new();
+        let mut dropped = Vec::new();
+        let mut dropped_count = 0;
         let dropped_max = match settings.limits.dropped_targets {
             0 => DROPPED_MAX,
             limit => limit as usize,
@@ -287,7 +290,8 @@ impl JobState {
     ) -> Result<()> {
         let client = self.client(settings)?;
         let new = endpoints.into_iter().map(|(key, endpoint)| {
-            let (endpoint, client) = (Arc::new(endpoint), client.clone());
+            let endpoint = Arc::new(endpoint);
+            let client = client.clone();
             (key, TargetSettings { job: settings.clone(), endpoint, client, error: error.cloned() })
         });
         let mut targets = self.targets.lock();
@@ -325,7 +329,8 @@ impl JobState {
 /// Logs a target whose labels give no URL, and returns the error for the status of its job.
 fn report_invalid(job: &str, labels: &Labels, error: &base::Error) -> String {
     let shown = labels.iter().map(|(name, value)| format!("{name}={:?}", masked::label(name, value)));
-    let (target, error) = (shown.collect::<Vec<_>>().join(", "), masked_words(&error.to_string()));
+    let target = shown.collect::<Vec<_>>().join(", ");
+    let error = masked_words(&error.to_string());
     tracing::error!(job, target, error, "a target cannot be scraped");
     format!("a target cannot be scraped: {error}")
 }

@@ -104,7 +104,9 @@ impl TargetFilter {
 /// Joins the lists of several processes. A job counts as empty only if none of them has a target for it.
 pub fn merge<'a>(lists: impl IntoIterator<Item = &'a TargetList>, filter: &TargetFilter) -> TargetList {
     let mut pools = BTreeMap::<&str, ScrapePool>::new();
-    let (mut targets, mut rejected, mut warnings) = (Vec::new(), BTreeMap::new(), BTreeSet::new());
+    let mut targets = Vec::new();
+    let mut rejected = BTreeMap::new();
+    let mut warnings = BTreeSet::new();
     for list in lists {
         for pool in list.pools.iter().filter(|pool| filter.allows_pool(&pool.name)) {
             pools.entry(&pool.name).and_modify(|sum| add(sum, pool)).or_insert_with(|| pool.clone());
@@ -153,7 +155,8 @@ fn add(sum: &mut ScrapePool, pool: &ScrapePool) {
 /// and those that are down are kept in preference to the others.
 pub fn truncate(list: &mut TargetList, targets_max: usize, bytes_max: usize) -> usize {
     let entries = |list: &TargetList| list.targets.len() + list.pools.len() + list.rejected.len();
-    let (before, mut used) = (entries(list), 0);
+    let before = entries(list);
+    let mut used = 0;
     let mut fits = |json: serde_json::Result<Vec<u8>>, limit: usize| {
         let after = json.map_or(usize::MAX, |json| used + json.len() + 1);
         if after <= limit {

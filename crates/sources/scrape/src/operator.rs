@@ -138,7 +138,8 @@ impl Monitors {
         Self::check(config)?;
         let api = KubernetesApi::new(&config.cluster());
         let api = api.map_err(|error| Error::invalid(format!("prometheus_operator: {error}")))?;
-        let (own, mut global) = (kind.settings(config), global.clone());
+        let own = kind.settings(config);
+        let mut global = global.clone();
         global.scrape_interval = own.scrape_interval.unwrap_or(global.scrape_interval);
         global.scrape_timeout = own.scrape_timeout.unwrap_or(global.scrape_timeout);
         global.sample_limit = own.sample_limit.unwrap_or(global.sample_limit);
@@ -161,12 +162,14 @@ impl Monitors {
             let spec = |mut object: Value| object.get_mut("spec").map(Value::take).unwrap_or_default();
             let mut objects = SelectedObjects::start(&self.api, self.kind.resource(), selection, spec);
             let mut references = References::new(self.config.secret_refresh_interval.duration());
-            let (mut applied, mut reported) = (Vec::new(), None);
+            let mut applied = Vec::new();
+            let mut reported = None;
             let mut backoff = Backoff::new(RETRY_PAUSE, TOKEN_AGE_MAX);
             let mut unselected: Option<UnselectedObjects<'_>> = None;
             objects.ready().await;
             loop {
-                let (mut jobs, mut rejections) = (Vec::new(), Rejections::new());
+                let mut jobs = Vec::new();
+                let mut rejections = Rejections::new();
                 rejections.extend(objects.error().map(|error| (String::new(), error)));
                 let all = objects.all();
                 references.refresh(&self.api, &all).await;

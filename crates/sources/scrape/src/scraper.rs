@@ -69,7 +69,8 @@ impl Scraper {
     pub fn in_group(environment: Environment, group: Group) -> Self {
         let Environment { receiver, tenant, pool, clock, registry, seed } = environment;
         let metrics = ScrapeMetrics::new(&registry);
-        let (share, prober) = (OnceLock::new(), OnceLock::new());
+        let share = OnceLock::new();
+        let prober = OnceLock::new();
         let shared = ScrapeContext { receiver, tenant, pool, clock, seed, group, share, prober, metrics };
         Self(Arc::new(ScraperState {
             shared: Arc::new(shared),

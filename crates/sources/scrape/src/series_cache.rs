@@ -77,7 +77,8 @@ impl SeriesCache {
         self.is_up = true;
         let Self { series, orphans, round, .. } = self;
         series.retain(|_, cached| {
-            let (was_live, is_shown) = (cached.is_live, cached.round == *round);
+            let was_live = cached.is_live;
+            let is_shown = cached.round == *round;
             cached.is_live = is_shown && cached.is_tracked && cached.labels.is_some();
             if was_live && !is_shown {
                 orphans.extend(cached.labels.take());

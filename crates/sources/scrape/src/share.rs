@@ -95,7 +95,8 @@ impl Claim {
 
 impl Drop for Claim {
     fn drop(&mut self) {
-        let (mut own, id) = (self.share.own.lock(), TargetId::of(&self.settings.endpoint));
+        let mut own = self.share.own.lock();
+        let id = TargetId::of(&self.settings.endpoint);
         // Newer settings, or a new target with the same id, have a claim of their own.
         if own.get(&id).is_some_and(|target| self.is_for(&target.settings)) {
             own.remove(&id);
@@ -111,7 +112,8 @@ impl Share {
 
     /// Offers to scrape a target with these settings. Needs a tokio runtime.
     pub fn claim(self: &Arc<Self>, settings: Arc<TargetSettings>) -> Claim {
-        let (mut own, id) = (self.own.lock(), TargetId::of(&settings.endpoint));
+        let mut own = self.own.lock();
+        let id = TargetId::of(&settings.endpoint);
         let handed_on_at = own.get(&id).and_then(|target| target.handed_on_at);
         own.insert(id, OwnTarget { settings: settings.clone(), handed_on_at });
         self.rounds.call_once(|| {
@@ -162,8 +164,10 @@ impl Share {
 
     /// Asks the next-ranked nodes that have `endpoint` to scrape it. Returns whether any of them reached it, and so stores its samples.
     pub async fn is_reached_by_others(&self, endpoint: &Endpoint) -> bool {
-        let (id, timeout) = (TargetId::of(endpoint), endpoint.timeout.duration() + EXCHANGE_TIMEOUT);
-        let (witnesses, message) = (self.others.lock().fit_holders(id), Message::Reach(id));
+        let id = TargetId::of(endpoint);
+        let timeout = endpoint.timeout.duration() + EXCHANGE_TIMEOUT;
+        let witnesses = self.others.lock().fit_holders(id);
+        let message = Message::Reach(id);
         let asks = witnesses.iter().take(WITNESSES_MAX).map(|name| self.ask::<bool>(name, &message, timeout));
         asks.collect::<FuturesUnordered<_>>().any(|answer| ready(answer.unwrap_or(false))).await
     }
@@ -171,7 +175,8 @@ impl Share {
     /// Whether another node still has a target two scrape intervals after this node lost it. That node has scraped it by then, and will
     /// write the staleness markers. Nodes lose a target at slightly different times, so the current claims alone cannot answer this.
     pub async fn is_taken_over(&self, endpoint: &Endpoint) -> bool {
-        let (id, since) = (TargetId::of(endpoint), Instant::now());
+        let id = TargetId::of(endpoint);
+        let since = Instant::now();
         while self.others.lock().is_held(id) || self.own.lock().contains_key(&id) {
             if since.elapsed() > 2 * endpoint.interval.duration() + ROUND_AGE_MAX {
                 return true;
@@ -191,7 +196,8 @@ impl Share {
 
     /// Records the claims of another node, and replies with this node's claims.
     pub fn answer_exchange(&self, exchange: Exchange) -> Exchange {
-        let (name, claims) = (exchange.node.clone(), self.claims());
+        let name = exchange.node.clone();
+        let claims = self.claims();
         let mut others = self.others.lock();
         others.note(exchange);
         others.exchange_for(&name, self.peers.own_name(), &claims)

@@ -106,7 +106,8 @@ struct LastScrape {
 impl Target {
     /// Starts to scrape. Needs a tokio runtime.
     pub fn start(shared: Arc<ScrapeContext>, settings: TargetSettings) -> Self {
-        let (own_receiver, share) = (shared.receiver.for_target(), shared.share.get().cloned());
+        let own_receiver = shared.receiver.for_target();
+        let share = shared.share.get().cloned();
         let state = Arc::new(TargetState { own_receiver, share, ..TargetState::default() });
         let (commands, receiver) = watch::channel(Command::Run(Arc::new(settings)));
         let task_state = state.clone();
@@ -176,7 +177,8 @@ async fn run(shared: Arc<ScrapeContext>, state: Arc<TargetState>, mut commands: 
     // The settings of the last scrape that this process made. `None` if there was none, or another node has
     // taken over.
     let mut last: Option<Arc<TargetSettings>> = None;
-    let (mut last_ns, mut claim) = (0, None);
+    let mut last_ns = 0;
+    let mut claim = None;
     loop {
         let command = commands.borrow_and_update().clone();
         let settings = match command {
@@ -228,7 +230,8 @@ async fn run(shared: Arc<ScrapeContext>, state: Arc<TargetState>, mut commands: 
 async fn is_own_turn(shared: &Arc<ScrapeContext>, state: &TargetState, settings: &TargetSettings) -> bool {
     let Some(share) = &state.share else { return true };
     share.wait_for_claims().await;
-    let (is_own, id) = (share.owns(&settings.endpoint), TargetId::of(&settings.endpoint));
+    let is_own = share.owns(&settings.endpoint);
+    let id = TargetId::of(&settings.endpoint);
     if !is_own && share.is_retry_due(id) {
         // Restart the retry delay. It is cleared if the samples of this attempt are stored.
         share.set_capable(id, false);
@@ -241,14 +244,17 @@ async fn is_own_turn(shared: &Arc<ScrapeContext>, state: &TargetState, settings:
 /// success, with the timestamp of the owner's scrape.
 pub async fn witness(shared: &Arc<ScrapeContext>, share: &Arc<Share>, id: TargetId) -> bool {
     let Some(settings) = share.settings(id) else { return false };
-    let (start, now_ns, interval) = (Instant::now(), shared.clock.now_ns(), settings.endpoint.interval);
+    let start = Instant::now();
+    let now_ns = shared.clock.now_ns();
+    let interval = settings.endpoint.interval;
     // Find the most recent scheduled time, which is that of the owner's scrape. It may lie slightly ahead of
     // this node's clock.
     let after_ns = now_ns + SKEW_NS_MAX.min(interval.0 / 10) - interval.0;
     let scheduled_ns = next_time(after_ns, interval, &settings.endpoint, shared.seed);
     let answer = request(shared, &settings).await;
     let Some(answer) = answer.filter(|answer| !is_unreachable(answer)) else { return false };
-    let (shared, share) = (shared.clone(), Some(share.clone()));
+    let shared = shared.clone();
+    let share = Some(share.clone());
     // The owner must not wait for the store.
     base::task::spawn_job("scrape_witness", async move {
         let state = Arc::new(TargetState {
@@ -288,7 +294,8 @@ async fn request_or_hand_on(
     settings: &TargetSettings,
 ) -> Option<Result<Answer, FetchError>> {
     let Some(share) = &state.share else { return request(shared, settings).await };
-    let (own, others) = (request(shared, settings), share.is_reached_by_others(&settings.endpoint));
+    let own = request(shared, settings);
+    let others = share.is_reached_by_others(&settings.endpoint);
     let was_unreachable = state.last.lock().is_unreachable;
     // If the target was unreachable last time, ask the witnesses in parallel: two timeouts in a row can take
     // longer than the interval.
@@ -301,7 +308,8 @@ async fn request_or_hand_on(
         (answer, is_reached)
     };
     if is_unreachable(&answer) && is_reached_by_others {
-        let (job, url) = (&settings.job.config.job_name, config::masked::text(&settings.endpoint.url));
+        let job = &settings.job.config.job_name;
+        let url = config::masked::text(&settings.endpoint.url);
         tracing::warn!(job, url, "this node cannot reach a target, and leaves it to a node that can");
         share.set_capable(TargetId::of(&settings.endpoint), false);
         return None;
@@ -326,7 +334,8 @@ async fn scrape(
     settings: &Arc<TargetSettings>,
     scheduled_ns: i64,
 ) {
-    let (start, now_ns) = (Instant::now(), shared.clock.now_ns());
+    let start = Instant::now();
+    let now_ns = shared.clock.now_ns();
     let tolerance = match state.share {
         // If two nodes scrape the same target, their samples must get the same timestamp.
         Some(_) => settings.endpoint.interval.0,
@@ -354,7 +363,8 @@ async fn to_batch(
     (time, scheduled_ns, start): (ScrapeTime, i64, Instant),
     answer: Result<Answer, FetchError>,
 ) -> Option<Batch> {
-    let (ScrapeTime { ts_ms, now_ns, .. }, is_unreachable) = (time.clone(), is_unreachable(&answer));
+    let ScrapeTime { ts_ms, now_ns, .. } = time.clone();
+    let is_unreachable = is_unreachable(&answer);
     // -1 means that the body exceeded the size limit.
     let body_bytes = match &answer {
         Ok(answer) => answer.body.len() as i64,
@@ -422,7 +432,8 @@ async fn prepare_receiver(
 
 /// Logs that a target goes down or recovers. The failure log gets every failed scrape.
 fn log_result(state: &TargetState, settings: &TargetSettings, error: Option<&str>, now_ns: i64) {
-    let (job, url) = (&settings.job.config.job_name, || config::masked::text(&settings.endpoint.url));
+    let job = &settings.job.config.job_name;
+    let url = || config::masked::text(&settings.endpoint.url);
     let mut warning = state.warning.lock();
     let Some(error) = error else {
         if warning.as_mut().is_some_and(|(_, is_open)| std::mem::take(is_open)) {
@@ -456,7 +467,9 @@ fn adapt(
         *adaptation = Adaptation::default();
         return batch;
     };
-    let (usual, scraped, mut out) = (settings.endpoint.interval, batch.build(), time.batch());
+    let usual = settings.endpoint.interval;
+    let scraped = batch.build();
+    let mut out = time.batch();
     let previous_ns = state.last.lock().start_ns;
     let elapsed_ns = if previous_ns == 0 { usual.0 } else { (time.now_ns - previous_ns).max(0) };
     let moment = ScrapeMoment { scheduled_ns, ts_ms: time.ts_ms, usual };
@@ -478,7 +491,9 @@ async fn decode(
         Err(error) => return Ok(answer::without_answer(&mut state.cache.lock(), time, Some(error.text))),
     };
     let is_large = answer.body.len() > INLINE_BYTES_MAX;
-    let (state, settings, time) = (state.clone(), settings.clone(), time.clone());
+    let state = state.clone();
+    let settings = settings.clone();
+    let time = time.clone();
     let job = move || {
         let TargetSettings { job, endpoint, .. } = &*settings;
         answer::decode(job, endpoint, &mut state.cache.lock(), &time, answer.format, &answer.body)

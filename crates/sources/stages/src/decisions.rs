@@ -68,7 +68,8 @@ mod tests {
 
     #[test]
     fn a_time_format_outlasts_some_entries_without_a_time() {
-        let (decisions, reading) = (SourceDecisions::default(), Arc::from(READING_TIME));
+        let decisions = SourceDecisions::default();
+        let reading = Arc::from(READING_TIME);
         decisions.note_time(&reading, false);
         assert_eq!(decisions.time_format().unwrap(), READING_TIME);
         decisions.note_time(&RUNTIME_TIME, true);

@@ -32,7 +32,8 @@ impl Drop {
             return Err(Error::invalid("`value` needs `source`, and cannot be combined with `expression`"));
         }
         let regex = config.expression.as_deref().map(GoRegex::new).transpose()?;
-        let (clock, metrics) = (context.clock.clone(), context.metrics.clone());
+        let clock = context.clock.clone();
+        let metrics = context.metrics.clone();
         let names = config.source.0.iter().flat_map(|names| names.split(','));
         let sources = names.map(|name| name.trim().to_owned()).collect();
         Ok(Self { config: config.clone(), sources, regex, clock, metrics })

@@ -112,10 +112,14 @@ impl EntryLabels {
 
     /// Sets a label.
     pub fn set(&mut self, name: &str, value: &str) {
-        let (old, name, value) = (self.current().bytes(), name.as_bytes(), value.as_bytes());
+        let old = self.current().bytes();
+        let name = name.as_bytes();
+        let value = value.as_bytes();
         // The encoded labels are sorted by name. Find the bytes `start..end` that the new pair replaces: the
         // old pair with that name, or an empty range at the insertion point.
-        let (mut rest, mut start, mut end) = (old, 0, 0);
+        let mut rest = old;
+        let mut start = 0;
+        let mut end = 0;
         while let (Some(own), Some(own_value)) =
             (varint::take_bytes(&mut rest), varint::take_bytes(&mut rest))
             && own <= name
@@ -286,7 +290,8 @@ mod tests {
 
     #[test]
     fn labels_change_as_in_a_builder() {
-        let (names, long) = (["a", "ab", "b", "ä"], "x".repeat(200));
+        let names = ["a", "ab", "b", "ä"];
+        let long = "x".repeat(200);
         let values = [None, Some(""), Some("1"), Some(long.as_str())];
         // All sequences of three changes.
         for number in 0..16_usize.pow(3) {

@@ -136,10 +136,12 @@ impl Regex {
         };
         // `ends` collects the closing `|$)` of each optional group, and `copied` is the length of the pattern
         // translated so far.
-        let (mut expression, mut ends, mut copied) = ("(?s)^".to_owned(), String::new(), 0);
+        let mut expression = "(?s)^".to_owned();
+        let mut ends = String::new();
+        let mut copied = 0;
         for found in names.compiled().find_iter(config.pattern.as_bytes()) {
-            let (before, name) =
-                (&config.pattern[copied..found.start()], &config.pattern[found.start() + 1..found.end() - 1]);
+            let before = &config.pattern[copied..found.start()];
+            let name = &config.pattern[found.start() + 1..found.end() - 1];
             if copied > 0 {
                 expression.push_str("(?:");
                 ends.push_str("|$)");

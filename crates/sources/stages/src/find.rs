@@ -136,8 +136,9 @@ impl Stage for FindTimes {
             // The job has a further source of another kind, such as a push port, whose entries are complete.
             return Some(entry);
         }
-        let (held, now_ns, stamp_ns) =
-            (self.held.entry(entry.source).or_default(), self.clock.now_ns(), entry.ts_ns);
+        let held = self.held.entry(entry.source).or_default();
+        let now_ns = self.clock.now_ns();
+        let stamp_ns = entry.ts_ns;
         let is_error_output =
             self.kind == LineKind::Container && entry.labels.get("stream") == Some("stderr");
         let open = held.iter_mut().rfind(|open| open.is_error_output == is_error_output);

@@ -138,7 +138,8 @@ impl Group {
 /// Each operator and opening bracket counts as one level. Of the items in a comma-separated list, only the
 /// deepest counts. Quoted text is skipped. For example, `a.b[c.d, e]` has the bound 3.
 fn depth_bound(text: &str) -> usize {
-    let (mut group, mut outer_groups) = (Group::default(), Vec::<Group>::new());
+    let mut group = Group::default();
+    let mut outer_groups = Vec::<Group>::new();
     let mut bytes = text.bytes().peekable();
     while let Some(byte) = bytes.next() {
         match byte {

@@ -30,7 +30,8 @@ impl Limit {
         if !config.by_label_name.is_empty() && !config.drop {
             return Err(Error::invalid("by_label_name needs `drop: true`"));
         }
-        let (clock, metrics) = (context.clock.clone(), context.metrics.clone());
+        let clock = context.clock.clone();
+        let metrics = context.metrics.clone();
         Ok(Self { config, clock, metrics, tokens: HashMap::new(), pause: Duration::ZERO })
     }
 
@@ -52,7 +53,9 @@ impl Limit {
             }
             self.tokens.insert(value.to_owned(), full);
         }
-        let (rate, burst, drops) = (self.config.rate, self.config.burst, self.config.drop);
+        let rate = self.config.rate;
+        let burst = self.config.burst;
+        let drops = self.config.drop;
         let tokens = self.tokens.entry(value.to_owned()).or_insert(full);
         if tokens.fill(rate, burst, now_ns) >= 1.0 || !drops {
             tokens.tokens -= 1.0;

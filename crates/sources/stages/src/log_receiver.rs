@@ -49,7 +49,8 @@ impl LogReceiver {
         let Some(receiver) = &job.receiver else { return Ok(None) };
         check_other_keys(job)?;
         let keys = Keys::new("", &receiver.settings);
-        let (mut parser, mut journal) = (None, None);
+        let mut parser = None;
+        let mut journal = None;
         let input = match receiver.r#type.as_str() {
             "filelog" => Input::Files(Box::new(Filelog::new(&keys))),
             "syslog" => {

@@ -23,7 +23,8 @@ impl Luhn {
     /// Returns `text` with its card numbers replaced, or `None` if it has none.
     fn replace(&self, text: &str) -> Option<String> {
         let LuhnStageConfig { replacement, min_length, delimiters, .. } = &self.config;
-        let (mut out, mut copied) = (String::new(), 0);
+        let mut out = String::new();
+        let mut copied = 0;
         let skipped = self.skipped.iter().flat_map(|regex| regex.find_all(text.as_bytes()));
         let skipped: Vec<_> = skipped.map(|found| found.range()).collect();
         let mut start = 0;

@@ -216,7 +216,8 @@ impl Rule {
 
 impl Stage for Metrics {
     fn apply(&mut self, mut entry: Entry) -> Option<Entry> {
-        let (labels, now_ns) = (entry.labels.build(), self.clock.now_ns());
+        let labels = entry.labels.build();
+        let now_ns = self.clock.now_ns();
         for rule in &self.rules {
             let Some(number) = rule.number(&entry) else { continue };
             self.custom.change(&rule.metric, &labels, now_ns, |series, buckets| match rule.kind {

@@ -42,7 +42,9 @@ impl Replace {
     fn replace(&mut self, entry: &Entry, text: &str) -> Option<(String, NamedTexts)> {
         // `copied` is the offset in `text` up to which `out` is complete, or `None` before the first
         // replacement.
-        let (mut out, mut named, mut copied) = (String::new(), Vec::new(), None);
+        let mut out = String::new();
+        let mut named = Vec::new();
+        let mut copied = None;
         for (number, captures) in (0..).zip(self.regex.captures_all(text.as_bytes())) {
             // Without groups, the whole match is replaced.
             let first = usize::from(captures.len() > 1);

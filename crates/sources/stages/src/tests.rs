@@ -317,7 +317,8 @@ fn filters_of_match_see_the_labels_of_their_own_stream_among_very_many() {
     let mut pipeline = pipeline(yaml, &context());
     // More streams than the stage remembers.
     for number in 0..10_010 {
-        let (pod, is_noisy) = (number.to_string(), number % 3 == 0);
+        let pod = number.to_string();
+        let is_noisy = number % 3 == 0;
         let kind = if is_noisy { "noisy" } else { "quiet" };
         let labels = Labels::from_pairs([("job", "test"), ("kind", kind), ("pod", &pod)]);
         let kept = pipeline.apply(Entry::new(NOW_NS, r#"{"n":1}"#.to_owned(), &labels));
@@ -412,7 +413,8 @@ fn times_are_found_and_traces_joined() {
 #[test]
 fn lines_that_keep_coming_do_not_stay_in_an_old_entry() {
     let context = context();
-    let (mut pipeline, first) = (Pipeline::default(), "2026-12-20 09:00:00Z starting");
+    let mut pipeline = Pipeline::default();
+    let first = "2026-12-20 09:00:00Z starting";
     pipeline.find_times(&context);
     pipeline.learn(0, &[first], LineAge::Live);
     let mut found = Vec::from_iter(pipeline.apply(entry(first)));
@@ -473,7 +475,8 @@ fn pipelines_know_whether_they_can_keep_lines() {
         let is_kept = pipeline.apply(entry(line)).is_none();
         assert_eq!((pipeline.can_keep(), pipeline.kept_from(0).is_some()), (is_kept, is_kept), "{yaml}");
     }
-    let (mut found, line) = (Pipeline::default(), "2026-12-20 10:00:00 begins");
+    let mut found = Pipeline::default();
+    let line = "2026-12-20 10:00:00 begins";
     found.find_times(&context());
     found.learn(0, &[line], LineAge::Live);
     assert!(found.apply(entry(line)).is_none(), "a stack trace may follow");
@@ -580,7 +583,8 @@ fn patterns_and_expressions_for_names_extract_values() {
 #[test]
 fn arrays_are_split_and_long_texts_cut() {
     let yaml = "[{match: {selector: '{job=\"test\"}', stages: [{split_json: {}}]}}, {truncate: {rules: [{limit: 8B, suffix: ..}]}}]";
-    let (mut stages, mut out) = (pipeline(yaml, &context()), Vec::new());
+    let mut stages = pipeline(yaml, &context());
+    let mut out = Vec::new();
     for line in [r#"[{"a": 1}, [2], "long long text"]"#, "[]", "no array"] {
         stages.process(entry(line), &mut out);
     }
@@ -633,7 +637,8 @@ fn a_text_gives_the_same_entries_from_a_file_and_from_a_container() {
     ];
     for (job, wrap) in jobs {
         let config = config::yaml::from_str(&format!("find_times: true\n{job}")).unwrap();
-        let (mut pipeline, mut found) = (Pipeline::of_job(&config, &context()).unwrap(), Vec::new());
+        let mut pipeline = Pipeline::of_job(&config, &context()).unwrap();
+        let mut found = Vec::new();
         for line in entries.iter().flat_map(|entry| entry.lines()).map(wrap) {
             pipeline.learn(0, &[&line], LineAge::Live);
             pipeline.process(entry(&line), &mut found);
@@ -663,7 +668,8 @@ fn every_source_joins_the_stack_traces_of_a_text_without_times() {
         "journal: {}",
     ] {
         let config = config::yaml::from_str(&format!("find_times: true\n{job}")).unwrap();
-        let (mut pipeline, mut found) = (Pipeline::of_job(&config, &context()).unwrap(), Vec::new());
+        let mut pipeline = Pipeline::of_job(&config, &context()).unwrap();
+        let mut found = Vec::new();
         for line in entries.iter().flat_map(|entry| entry.lines()) {
             pipeline.learn(0, &[line], LineAge::Live);
             pipeline.process(entry(line), &mut found);

@@ -36,9 +36,11 @@ fn text(bytes: &[u8]) -> String {
 
 impl Stage for Transform {
     fn apply(&mut self, mut entry: Entry) -> Option<Entry> {
-        let (labels, metadata) = (entry.labels.build(), std::mem::take(&mut entry.metadata));
-        let (mut resource, mut scope, mut log) =
-            (Record::new(&RESOURCE), Record::new(&SCOPE), Record::new(&LOG));
+        let labels = entry.labels.build();
+        let metadata = std::mem::take(&mut entry.metadata);
+        let mut resource = Record::new(&RESOURCE);
+        let mut scope = Record::new(&SCOPE);
+        let mut log = Record::new(&LOG);
         resource.attributes_mut().extend(labels.iter().map(|(name, value)| attribute(name, value)));
         log.attributes_mut().extend(metadata.iter().map(|(name, value)| attribute(name, value)));
         let mut line = Vec::new();

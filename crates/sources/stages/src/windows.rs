@@ -44,7 +44,8 @@ impl Stage for WindowsEvent {
         let mut sections = message.split("\n\n");
         extract(&mut entry, &self.0, "Description", sections.next().unwrap_or_default().trim());
         for section in sections {
-            let (mut prefix, mut pairs) = (String::new(), Vec::<(String, String)>::new());
+            let mut prefix = String::new();
+            let mut pairs = Vec::<(String, String)>::new();
             for (at, line) in section.lines().enumerate() {
                 match line.split_once(':').map(|(name, value)| (name.replace([' ', '\t'], ""), value.trim()))
                 {

@@ -96,7 +96,8 @@ fn recordings() -> BTreeMap<String, Vec<Write>> {
 }
 
 fn log_calls(writes: &[Write]) -> Vec<TimedText> {
-    let (mut calls, mut last_of_stream) = (Vec::<TimedText>::new(), BTreeMap::new());
+    let mut calls = Vec::<TimedText>::new();
+    let mut last_of_stream = BTreeMap::new();
     for (time_ns, stream, continues, text) in writes {
         if continues.is_none() {
             last_of_stream.insert(stream, calls.len());
@@ -146,7 +147,9 @@ fn replay(writes: &[Write], form: Form) -> Vec<TimedText> {
     };
     let mut pipeline = Pipeline::of_job(&serde_json::from_value(job).unwrap(), &context).unwrap();
     let labels = Labels::from_pairs([("job", "app")]);
-    let (mut entries, mut offset, mut read_ns) = (Vec::new(), 0, 0);
+    let mut entries = Vec::new();
+    let mut offset = 0;
+    let mut read_ns = 0;
     for (time_ns, lines) in batches {
         wait_until(time_ns, &clock, &mut pipeline, &mut entries);
         pipeline.learn(0, &lines.iter().map(String::as_str).collect::<Vec<_>>(), age);

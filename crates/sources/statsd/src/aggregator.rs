@@ -230,8 +230,8 @@ impl Aggregator {
     }
 
     fn insert(&mut self, series: Series) -> Result<&mut Series, DropReason> {
-        let (row_count, bytes) =
-            (self.row_count + series.row_count(), self.bytes + entry_bytes(&self.key, &series));
+        let row_count = self.row_count + series.row_count();
+        let bytes = self.bytes + entry_bytes(&self.key, &series);
         if row_count > self.settings.series_max {
             return Err(DropReason::SeriesLimit);
         }

@@ -37,7 +37,8 @@ impl Event {
     pub(crate) fn parse_check(text: &str, now_ns: i64) -> Option<(Self, Line<'_>)> {
         let (text, message) = text.split_once("|m:").unwrap_or((text, ""));
         let mut parts = text.splitn(3, '|');
-        let (name, code) = (parts.next().filter(|name| !name.is_empty())?, parts.next()?);
+        let name = parts.next().filter(|name| !name.is_empty())?;
+        let code = parts.next()?;
         let (number, status, level) = match code {
             "0" => (0.0, "OK", "info"),
             "1" => (1.0, "WARNING", "warn"),

@@ -123,7 +123,8 @@ impl Series {
         now_ns: i64,
         can_grow: bool,
     ) -> Result<(), DropReason> {
-        let (Value { number, weight, text, .. }, options) = (value, &self.target.options);
+        let Value { number, weight, text, .. } = value;
+        let options = &self.target.options;
         let total = number * weight + if replaces { 0.0 } else { self.value };
         if !total.is_finite() {
             return Err(DropReason::Malformed);
@@ -205,9 +206,10 @@ pub struct Snapshot {
 
 impl Snapshot {
     pub fn rows(&self) -> Vec<Row> {
-        let (shape, options) = (Shape::of(&self.target), &self.target.options);
-        let (mut labels, mut rows) =
-            (LabelsBuilder::from(LabelsRef::from_canonical(&self.labels)), Vec::new());
+        let shape = Shape::of(&self.target);
+        let options = &self.target.options;
+        let mut labels = LabelsBuilder::from(LabelsRef::from_canonical(&self.labels));
+        let mut rows = Vec::new();
         let mut add = |suffix: &str, bound: Option<f64>, value: f64| {
             labels.set("__name__", &[&self.target.name, suffix].concat());
             if let Some((label, bound)) = shape.label().zip(bound) {

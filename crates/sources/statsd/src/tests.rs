@@ -172,7 +172,8 @@ fn a_long_line_in_a_stream_costs_only_itself() {
     for (size, is_complete, expected) in
         [(7, true, "a 7; TooLarge 1"), (1 << 20, false, "a 3; Malformed 1; TooLarge 1")]
     {
-        let (mut aggregator, mut framing) = (Aggregator::new(settings("{}")), Framing::default());
+        let mut aggregator = Aggregator::new(settings("{}"));
+        let mut framing = Framing::default();
         text.as_bytes().chunks(size).for_each(|piece| framing.add(piece, &mut aggregator, 0));
         framing.end(is_complete, &mut aggregator, 0);
         assert_eq!(outcome(&mut aggregator, 2), expected);

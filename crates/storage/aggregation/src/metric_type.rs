@@ -87,7 +87,8 @@ pub struct Changes {
 impl Changes {
     /// Adds the values of one series.
     pub fn add(&mut self, values: impl Iterator<Item = f64> + Clone) {
-        let (mut rises, mut falls) = (0, 0);
+        let mut rises = 0;
+        let mut falls = 0;
         for (before, after) in values.clone().zip(values.clone().skip(1)) {
             rises += u64::from(after > before);
             falls += u64::from(after < before);

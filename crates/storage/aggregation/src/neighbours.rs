@@ -17,7 +17,8 @@ pub struct Neighbours {
 impl Neighbours {
     /// Updates both neighbours from the sorted `rows`, if these contain samples that are closer to `day`.
     pub fn add(&mut self, day: Day, rows: &RowColumns) {
-        let (own, all) = (day.range(), day.with_neighbours());
+        let own = day.range();
+        let all = day.with_neighbours();
         let position = |ts_ns: i64| rows.ts_ns.partition_point(|other_ns| *other_ns < ts_ns);
         let between = |from_ns: i64, to_ns: i64| (position(from_ns)..position(to_ns)).map(|at| rows.row(at));
         let from_ns = self.before.ts_ns.first().copied().unwrap_or(all.start_ns);

@@ -59,7 +59,8 @@ impl Series {
     pub fn decode(rows: &RowColumns, day: Day, sparse_ns: i64) -> Result<Self, Skip> {
         let mut series = Self { sparse_ns, ..Self::default() };
         for (at, row) in rows.rows().enumerate() {
-            let (ts_ns, is_in_day) = (row.ts_ns, day.range().contains(row.ts_ns));
+            let ts_ns = row.ts_ns;
+            let is_in_day = day.range().contains(row.ts_ns);
             match Sample::decode(row.body).ok_or(Skip::InvalidValue)? {
                 Sample::Exemplar(value) => series.exemplars.extend(is_in_day.then_some((at, value))),
                 Sample::Float(value) if is_stale(value) => {
@@ -126,7 +127,8 @@ impl Series {
     /// Returns the time at which the sample at index `at` stops determining the series' value. If queries interpolate towards the next
     /// sample, that sample is returned too.
     pub fn reach(&self, at: usize) -> (i64, Option<&Point>) {
-        let (ts_ns, next) = (self.points[at].ts_ns, self.points.get(at + 1));
+        let ts_ns = self.points[at].ts_ns;
+        let next = self.points.get(at + 1);
         let marker = self.markers.get(self.markers.partition_point(|marker_ns| *marker_ns < ts_ns));
         let marker_ns = marker.copied().unwrap_or(i64::MAX);
         let next_ns = next.map_or(i64::MAX, |next| next.ts_ns);
@@ -139,7 +141,8 @@ impl Series {
     /// Returns the value that an instant query gets at `ts_ns`.
     pub fn gauge_at(&self, ts_ns: i64) -> Option<Value> {
         let at = self.count_until(ts_ns).checked_sub(1)?;
-        let (point, (until_ns, next)) = (&self.points[at], self.reach(at));
+        let point = &self.points[at];
+        let (until_ns, next) = self.reach(at);
         // Between the ends of a segment, use the last removed sample at or before `ts_ns`, with its
         // interpolated value.
         if let Some(end @ Point { segment: Some(segment), .. }) = self.points.get(at + 1) {
@@ -156,7 +159,8 @@ impl Series {
     /// a reset.
     pub fn counter_at(&self, midnight_ns: i64) -> Option<(Value, bool)> {
         let at = self.count_until(midnight_ns).checked_sub(1)?;
-        let (before, after) = (&self.points[at], self.points.get(at + 1)?);
+        let before = &self.points[at];
+        let after = self.points.get(at + 1)?;
         // An earlier aggregation has restarted the series here, and its first sample holds the value at
         // midnight.
         if after.ts_ns == midnight_ns + START_NS {

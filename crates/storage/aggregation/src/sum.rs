@@ -98,11 +98,13 @@ impl Sum {
     /// An error means that the whole group must stay unaggregated, except for [`Skip::Gap`], which concerns
     /// only this series and leaves the sum valid.
     pub fn add(&mut self, member: Member<'_>) -> Result<BorderRows, Skip> {
-        let (range, fingerprint) = (self.day.range(), member.stream.fingerprint);
+        let range = self.day.range();
+        let fingerprint = member.stream.fingerprint;
         let mut series = Series::decode(member.rows, self.day, member.sparse_ns)?;
         // `is_target`: the series has exactly the labels of this sum. `is_sum`: it is the result of an
         // earlier aggregation of this day.
-        let (is_target, is_sum) = (member.stream.labels == self.target.labels, series.record.is_some());
+        let is_target = member.stream.labels == self.target.labels;
+        let is_sum = series.record.is_some();
         // Under the sum's labels, only samples of earlier sums are allowed. Raw samples would collide with
         // the new ones.
         let is_raw = |point: &Point| !is_on_grid(point.ts_ns) || !is_sum && range.contains(point.ts_ns);
@@ -177,7 +179,8 @@ impl Sum {
     /// Whether a counter that is new to the sum borders on a gap of at least a whole day. The increase during that gap can be derived only
     /// from the counter's own samples on both sides.
     fn borders_on_gap(&self, series: &Series, member: Member<'_>) -> bool {
-        let (start_ns, end_ns) = (self.day.start_ns(), self.day.end_ns());
+        let start_ns = self.day.start_ns();
+        let end_ns = self.day.end_ns();
         let begins = series.count_until(start_ns) == 0 && !series.is_cut(start_ns);
         let ends = series.count_until(end_ns) == series.points.len() && !series.is_cut(end_ns);
         (begins && member.distant.has_earlier || ends && member.distant.has_later())
@@ -238,15 +241,18 @@ impl Sum {
         if series.points.iter().any(|point| point.value.count < 0.0) {
             return Err(Skip::InvalidValue);
         }
-        let (start_ns, end_ns, interval_ns) =
-            (self.day.start_ns(), self.day.end_ns(), self.target.interval_ns);
+        let start_ns = self.day.start_ns();
+        let end_ns = self.day.end_ns();
+        let interval_ns = self.target.interval_ns;
         let border = |ts_ns| series.counter_at(ts_ns).map(|(value, _)| Point::new(ts_ns, value));
-        let (first, last) = (border(start_ns), border(end_ns));
+        let first = border(start_ns);
+        let last = border(end_ns);
         let inner = &series.points[series.count_until(start_ns)..series.count_until(end_ns)];
         let points: Vec<&Point> = first.iter().chain(inner).chain(&last).collect();
         let mut counted = Vec::new();
         for pair in points.windows(2) {
-            let (from_ns, to_ns) = (pair[0].ts_ns - start_ns, pair[1].ts_ns - start_ns);
+            let from_ns = pair[0].ts_ns - start_ns;
+            let to_ns = pair[1].ts_ns - start_ns;
             if from_ns == to_ns || self.coverage.overlaps(fingerprint, (from_ns, to_ns)) {
                 continue;
             }
@@ -271,7 +277,8 @@ impl Sum {
     /// gauge has no value at either end of its interval. Such a sample is not a short burst, but represents the whole time until the next
     /// sample.
     fn misses_slow_gauge(&self, series: &Series) -> bool {
-        let (start_ns, interval_ns) = (self.day.start_ns(), self.target.interval_ns);
+        let start_ns = self.day.start_ns();
+        let interval_ns = self.target.interval_ns;
         let has_value = |ts_ns: i64| series.gauge_at(ts_ns).is_some();
         let is_isolated = |ts_ns: i64| {
             !has_value(ts_ns - 1) && has_value(ts_ns + LOOKBACK_NS - 1) && !has_value(ts_ns + LOOKBACK_NS)
@@ -288,7 +295,8 @@ impl Sum {
 
     /// Adds the gauge's value at each time of the grid. Returns the time ranges that were counted.
     fn add_gauge(&mut self, series: &Series, fingerprint: u64) -> Vec<Stretch> {
-        let (interval_ns, mut counted) = (self.target.interval_ns, Vec::new());
+        let interval_ns = self.target.interval_ns;
+        let mut counted = Vec::new();
         for step in 0..self.steps.len() as i64 {
             let offset_ns = step * interval_ns;
             if !self.coverage.overlaps(fingerprint, (offset_ns, offset_ns + 1))
@@ -314,8 +322,10 @@ impl Sum {
         if self.has_samples && self.steps.iter().all(Option::is_none) {
             return Err(Skip::Sparse);
         }
-        let (interval_ns, buckets_max) = (self.target.interval_ns, BUCKETS_MAX / self.steps.len());
-        let (mut total, mut last_ns) = (None::<Value>, None);
+        let interval_ns = self.target.interval_ns;
+        let buckets_max = BUCKETS_MAX / self.steps.len();
+        let mut total = None::<Value>;
+        let mut last_ns = None;
         // Number of samples that each segment represents between two grid times.
         let count = (interval_ns / SPACING_NS - 1) as u32;
         for (step, value) in (0..).zip(self.steps) {
@@ -408,7 +418,8 @@ fn marker(ts_ns: i64) -> Row {
 
 fn encode(mut rows: Vec<Row>) -> RowColumns {
     rows.sort_by_key(|row| row.0);
-    let (mut columns, mut body) = (model::row::RowColumnsBuilder::default(), Vec::new());
+    let mut columns = model::row::RowColumnsBuilder::default();
+    let mut body = Vec::new();
     for (ts_ns, sample, metadata) in rows {
         body.clear();
         sample.encode(&mut body);

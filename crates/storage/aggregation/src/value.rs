@@ -100,7 +100,8 @@ impl Value {
 
     /// Interpolates linearly: returns the value at `fraction` of the way from `self` to `next`.
     pub fn toward(&self, next: &Self, fraction: f64) -> Self {
-        let (mut change, mut value) = (next.clone(), self.clone());
+        let mut change = next.clone();
+        let mut value = self.clone();
         change.add(self, -1.0);
         value.add(&change, fraction);
         value
@@ -133,7 +134,9 @@ fn coarser(buckets: &Buckets, steps: u32) -> Buckets {
 /// Converts the stored form to indexed buckets. Each span is (offset from the end of the previous span,
 /// length), so the spans `(1, 2), (3, 1)` give the indices 1, 2 and 6.
 fn from_spans(stored: &StoredBuckets) -> Buckets {
-    let (mut buckets, mut counts, mut index) = (Buckets::new(), stored.counts.iter(), 0i32);
+    let mut buckets = Buckets::new();
+    let mut counts = stored.counts.iter();
+    let mut index = 0i32;
     for (offset, length) in &stored.spans {
         index = index.saturating_add(*offset);
         for count in counts.by_ref().take(*length as usize) {
@@ -146,7 +149,8 @@ fn from_spans(stored: &StoredBuckets) -> Buckets {
 }
 
 fn to_spans(buckets: &Buckets) -> StoredBuckets {
-    let (mut stored, mut next) = (StoredBuckets::default(), 0i32);
+    let mut stored = StoredBuckets::default();
+    let mut next = 0i32;
     for (index, count) in buckets {
         match stored.spans.last_mut() {
             Some((_, length)) if *index == next => *length += 1,

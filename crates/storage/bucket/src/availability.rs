@@ -109,7 +109,8 @@ impl Availability {
 
     /// Notes that the bucket has not answered a probe.
     pub fn note_outage(&self, cause: &Error) {
-        let (mut outage, now) = (self.outage.lock(), Instant::now());
+        let mut outage = self.outage.lock();
+        let now = Instant::now();
         if outage.is_none() {
             self.gauge.set(0.0);
             tracing::warn!(

@@ -224,8 +224,8 @@ impl Bucket {
     /// left alone while the counters show all changes. Only the first of a series of failures is logged.
     async fn announce_owed(&self) {
         if self.outage().is_none() {
-            let (root, folders) =
-                (self.root(), std::mem::take(&mut self.inner.changes.known.lock().uncounted));
+            let root = self.root();
+            let folders = std::mem::take(&mut self.inner.changes.known.lock().uncounted);
             folders.iter().for_each(|folder| root.count_change(folder));
         }
         if self.counts_all_changes() {
@@ -391,7 +391,8 @@ impl Bucket {
     /// The content of the mark as it was at most `age` ago.
     fn read_mark(&self, age: Duration) -> BoxFuture<'_, Option<Bytes>> {
         Box::pin(async move {
-            let (changes, called) = (&self.inner.changes, Instant::now());
+            let changes = &self.inner.changes;
+            let called = Instant::now();
             let _turn = changes.reading.lock().await;
             let (generation, began) = {
                 let known = changes.known.lock();

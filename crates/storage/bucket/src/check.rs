@@ -238,7 +238,8 @@ impl Bucket {
         if let Some(attempt) = state.attempt.as_ref().filter(is_running) {
             return attempt.clone();
         }
-        let ((sender, attempt), root) = (watch::channel(None), self.root());
+        let (sender, attempt) = watch::channel(None);
+        let root = self.root();
         base::task::spawn_job("bucket_check", async move {
             if root.inner.check.state.lock().was_used.is_none() {
                 let was_used = root.has_local_objects().await;
@@ -291,7 +292,8 @@ impl Bucket {
 
     /// Derives the verdict from the result of an attempt.
     fn judge(&self, found: Result<Option<Flaw>>) -> Result<()> {
-        let (check, address) = (&self.inner.check, self.address());
+        let check = &self.inner.check;
+        let address = self.address();
         let mut state = check.state.lock();
         let reason = match found {
             Ok(None) => {

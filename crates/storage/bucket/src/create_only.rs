@@ -185,7 +185,8 @@ impl Bucket {
 
     async fn count_winners(&self, name: &str) -> Result<usize> {
         let put = |writer| self.send_put(name, Bytes::from(vec![writer]), PutMode::Create);
-        let (mut writers, started) = ((0..WRITERS).map(put).collect::<FuturesUnordered<_>>(), Instant::now());
+        let mut writers = (0..WRITERS).map(put).collect::<FuturesUnordered<_>>();
+        let started = Instant::now();
         // All writers may appear to lose if the response to the winner is lost.
         let mut failure = None;
         loop {

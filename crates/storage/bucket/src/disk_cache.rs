@@ -102,7 +102,8 @@ impl DiskCache {
         check_offset(object_bytes)?;
         let is_exact = rounding == Rounding::Chunks && object_bytes > PAGE_BYTES as u64;
         let unit = if is_exact { CHUNK_BYTES } else { PAGE_BYTES } as u64;
-        let (object, mut pieces) = (self.object(name), Pieces::new());
+        let object = self.object(name);
+        let mut pieces = Pieces::new();
         // Only overlapping ranges are joined, so that each of the others is read into its own buffer.
         let (mut cached, mut missing) = self.partition(object, &ranges::join(ranges, 0, 0));
         self.count_lookups(&cached, &missing);
@@ -182,7 +183,8 @@ impl DiskCache {
     pub async fn retain(&self, names: impl Iterator<Item = String>) -> Result<()> {
         let objects: HashSet<u128> = names.map(|name| self.object(&name)).collect();
         self.spared.lock().retain(|object, since| !objects.contains(object) && since.elapsed() < SPARED_FOR);
-        let (files, spared) = (Arc::clone(&self.files), Arc::clone(&self.spared));
+        let files = Arc::clone(&self.files);
+        let spared = Arc::clone(&self.spared);
         let is_kept =
             move |key: PageKey| objects.contains(&key.object) || spared.lock().contains_key(&key.object);
         let retained = base::task::spawn_blocking_job("disk_cache", move || files.retain(is_kept));
@@ -194,7 +196,8 @@ impl DiskCache {
     /// # Errors
     /// [`base::ErrorKind::Bug`].
     pub async fn remove(&self, name: &str) -> Result<()> {
-        let (object, files) = (self.object(name), Arc::clone(&self.files));
+        let object = self.object(name);
+        let files = Arc::clone(&self.files);
         let removed =
             base::task::spawn_blocking_job("disk_cache", move || files.retain(|key| key.object != object));
         removed.await.map_err(|e| Error::bug("cleaning the disk cache panicked").with_source(e))
@@ -212,7 +215,8 @@ impl DiskCache {
             for (page, within) in pages_of(range) {
                 let mask = self.files.mask(PageKey { object, page });
                 for chunk in within.start / CHUNK_BYTES..within.end.div_ceil(CHUNK_BYTES) {
-                    let (start, end) = (chunk * CHUNK_BYTES, (chunk + 1) * CHUNK_BYTES);
+                    let start = chunk * CHUNK_BYTES;
+                    let end = (chunk + 1) * CHUNK_BYTES;
                     let part = in_object(page, &(start.max(within.start)..end.min(within.end)));
                     let parts = if mask >> chunk & 1 == 1 { &mut cached } else { &mut missing };
                     match parts.last_mut() {
@@ -253,7 +257,8 @@ impl DiskCache {
             |range: Range<u64>| (range.clone(), Vec::with_capacity((range.end - range.start) as usize));
         let buffers: Vec<_> = cached.into_iter().map(with_buffer).collect();
         let read = move || {
-            let (mut found, mut lost) = (Vec::new(), Vec::new());
+            let mut found = Vec::new();
+            let mut lost = Vec::new();
             buffers.into_iter().for_each(|buffer| reader.read(buffer, &mut found, &mut lost));
             (found, lost)
         };
@@ -326,7 +331,8 @@ fn cut(start: u64, bytes: &Bytes, part: &Range<u64>) -> Result<Bytes> {
 
 /// Assembles `range` from `pieces`.
 fn assemble(range: &Range<u64>, pieces: &Pieces) -> Result<Bytes> {
-    let (mut parts, mut position) = (Vec::with_capacity(1), range.start);
+    let mut parts = Vec::with_capacity(1);
+    let mut position = range.start;
     while position < range.end {
         let piece = pieces.range(..=position).next_back();
         let piece = piece.filter(|(start, bytes)| position - **start < bytes.len() as u64);

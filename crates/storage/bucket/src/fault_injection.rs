@@ -112,7 +112,8 @@ impl FaultInjector {
     }
 
     fn next(&self) -> Fault {
-        let (fail, hang) = (u64::from(self.config.fail_percent), u64::from(self.config.hang_percent));
+        let fail = u64::from(self.config.fail_percent);
+        let hang = u64::from(self.config.hang_percent);
         if fail + hang == 0 {
             return Fault::None;
         }

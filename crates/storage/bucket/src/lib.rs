@@ -222,7 +222,8 @@ impl Bucket {
     /// An empty bucket in memory with injected faults and up to `retries_max` retries of each request, for
     /// tests.
     pub fn faulty_memory(faults: &FaultInjectionConfig, retries_max: u32) -> Self {
-        let (backend, metrics) = (backend::memory(), BucketMetrics::new(&Registry::default()));
+        let backend = backend::memory();
+        let metrics = BucketMetrics::new(&Registry::default());
         let requests = RequestExecutor::new(&backend, retries_max, faults, metrics);
         Self::new(Inner::new(backend, requests))
     }
@@ -240,7 +241,8 @@ impl Bucket {
     }
 
     fn reconnected(&self, faults: &FaultInjectionConfig) -> Inner {
-        let (backend, metrics) = (self.inner.backend.clone(), BucketMetrics::new(&Registry::default()));
+        let backend = self.inner.backend.clone();
+        let metrics = BucketMetrics::new(&Registry::default());
         let requests = RequestExecutor::new(&backend, RETRIES_MAX, faults, metrics);
         Inner::new(backend, requests)
     }
@@ -529,7 +531,8 @@ impl Bucket {
         let options = GetOptions::new().with_range(Some(range.clone()));
         let bytes = self.receive(Operation::GetRange, path, options).await?;
         if bytes.len() as u64 != length {
-            let (address, received) = (self.address(), bytes.len());
+            let address = self.address();
+            let received = bytes.len();
             return Err(Error::corrupt(format!("{address}: {path} returned {received} bytes for {range:?}")));
         }
         Ok(bytes)

@@ -69,7 +69,8 @@ impl Bucket {
 
     /// Takes over the local copy of `previous`, which has the same objects as this bucket.
     fn take_local_copy_of(&self, previous: &Self, config: &Config) {
-        let (from, folder) = (previous.local_copy_folder(config), self.local_copy_folder(config));
+        let from = previous.local_copy_folder(config);
+        let folder = self.local_copy_folder(config);
         // Names in a copy begin with the prefix of its bucket.
         let [old_root, new_root] = [from.join(&previous.inner.root), folder.join(&self.inner.root)];
         let taking = || {

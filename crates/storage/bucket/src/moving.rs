@@ -175,7 +175,8 @@ impl Move {
 
     /// A sentence about the state of the move.
     pub fn note(&self) -> String {
-        let (from, to) = (self.route.previous.place(), self.route.new.place());
+        let from = self.route.previous.place();
+        let to = self.route.new.place();
         match self.route.known_side() {
             Some(Side::New) => {
                 format!(
@@ -193,7 +194,8 @@ impl Move {
             let mut backoff = Backoff::new(RETRY_PAUSE, RETRY_PAUSE_MAX);
             // The first read of the bucket ends any pause in progress, because this process has not confirmed it.
             self.repeat(|| self.route.side()).await;
-            let (mut position, mut pause_guard) = (Position::default(), None);
+            let mut position = Position::default();
+            let mut pause_guard = None;
             while self.route.known_side() == Some(Side::Previous) {
                 // Each branch cancels its work when the next step appears, so no copy is running when this process confirms a pause.
                 position = match &position.step {
@@ -309,7 +311,8 @@ impl Move {
     async fn serve_pause(&self, position: &Position, copier_key: &str, copier: &mut Synchronizer<'_>) {
         self.set_activity("writes wait while the last objects are copied".to_owned());
         let Some(participants) = self.participants.get() else { return };
-        let (previous, own_key) = (&self.route.previous, participants().own.key());
+        let previous = &self.route.previous;
+        let own_key = participants().own.key();
         self.repeat(|| position.confirm(previous, &own_key)).await;
         if own_key != copier_key {
             return;

@@ -87,7 +87,9 @@ impl Bucket {
             return probe.clone();
         }
         let pause = slow_pause.map_or(PROBE_TIMEOUT, |pause| PROBE_PAUSE_MAX.min(2 * pause));
-        let ((sender, result), sent_at, bucket) = (watch::channel(None), Instant::now(), self.clone());
+        let (sender, result) = watch::channel(None);
+        let sent_at = Instant::now();
+        let bucket = self.clone();
         // The probe has the timeouts of a normal request, so that an outage also ends if the bucket is slower than `PROBE_TIMEOUT`.
         base::task::spawn_job("bucket_probe", async move {
             let folder = Path::from(format!("{}/{PROBE_FOLDER}", bucket.inner.root));
@@ -103,7 +105,8 @@ impl Bucket {
     /// Begins an outage unless the bucket answers a probe in time. See [`Bucket::probe`] for `age_max`.
     fn wait_for_probe(&self, age_max: Duration) -> BoxFuture<'_, Result<()>> {
         Box::pin(async move {
-            let (availability, mut probe) = (&self.inner.requests.availability, self.probe(age_max));
+            let availability = &self.inner.requests.availability;
+            let mut probe = self.probe(age_max);
             let ended =
                 timeout_at(probe.sent_at + PROBE_TIMEOUT, probe.result.wait_for(Option::is_some)).await;
             // The result of a probe is its duration and, if it failed, the cause. `None` means that it has

@@ -23,7 +23,8 @@ impl Bucket {
             // A failed deletion does no harm: the object is small, and nobody reads it.
             let _ = self.delete(&name).await;
             // Some gateways give all objects one fixed time, or none.
-            let (time_ns, earlier_ns) = (time_ns?, self.modified_ns(CHECK_NAME).await?);
+            let time_ns = time_ns?;
+            let earlier_ns = self.modified_ns(CHECK_NAME).await?;
             Ok((time_ns != earlier_ns).then_some(time_ns))
         })
     }

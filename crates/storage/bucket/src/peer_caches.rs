@@ -183,7 +183,8 @@ mod tests {
         let directory = tempfile::tempdir().unwrap();
         let bucket = Bucket::memory().reconnect_with_cache(directory.path()).unwrap();
         let bytes: Bytes = (0..PAGE_BYTES + 100).map(|number| (number % 251) as u8).collect();
-        let (size, range) = (bytes.len() as u64, PAGE_BYTES as u64 - 5..PAGE_BYTES as u64 + 5);
+        let size = bytes.len() as u64;
+        let range = PAGE_BYTES as u64 - 5..PAGE_BYTES as u64 + 5;
         for name in ["listed", "deleted", "new"] {
             bucket.keep_cached(name, bytes.clone()).await.unwrap();
         }
@@ -191,7 +192,8 @@ mod tests {
         bucket.note_deleted("deleted");
         bucket.retain_cached(&[]).await.unwrap();
         bucket.set_connection(Connection::Refuses);
-        let (ranges, requests) = ([range], AtomicU64::new(0));
+        let ranges = [range];
+        let requests = AtomicU64::new(0);
         for name in ["listed", "deleted"] {
             let error = bucket
                 .get_ranges_anywhere(name, size, &ranges, Rounding::Chunks, &requests)

@@ -267,7 +267,8 @@ impl RequestExecutor {
         let deadline = || started.max(progress.last()) + REQUEST_TIMEOUT + request.transfer_time;
         let mut backoff = Backoff::new(RETRY_PAUSE, RETRY_PAUSE_MAX);
         let mut busy_backoff = Backoff::new(BUSY_PAUSE, Duration::MAX);
-        let (mut failures, mut paused) = (0, Duration::ZERO);
+        let mut failures = 0;
+        let mut paused = Duration::ZERO;
         loop {
             let sent = Instant::now();
             let attempt_deadline =
@@ -308,7 +309,9 @@ impl RequestExecutor {
     }
 
     fn timeout_error(&self, request: Request<'_>) -> Error {
-        let (address, operation, name) = (&self.address, request.operation.name(), request.name);
+        let address = &self.address;
+        let operation = request.operation.name();
+        let name = request.name;
         let limit = ATTEMPT_TIMEOUT + request.transfer_time;
         Error::unavailable(format!("{address}: no response to {operation} {name} within {limit:?}"))
             .with_source(TimedOut)

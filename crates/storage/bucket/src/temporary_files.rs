@@ -9,7 +9,8 @@ use std::time::{Duration, SystemTime};
 /// Removes the temporary files below `directory` that were last written at least `min_age` ago, and returns
 /// their number. Younger ones may belong to a put that another process is executing.
 pub fn remove(directory: &Path, min_age: Duration) -> io::Result<usize> {
-    let (mut removed, mut directories) = (0, vec![directory.to_owned()]);
+    let mut removed = 0;
+    let mut directories = vec![directory.to_owned()];
     while let Some(directory) = directories.pop() {
         for entry in fs::read_dir(directory)? {
             let entry = entry?;

@@ -41,7 +41,8 @@ pub fn decode<T: DeserializeOwned>(magic: &str, what: &str, bytes: &[u8]) -> Res
 fn json_of<'a>(magic: &str, what: &str, bytes: &'a [u8]) -> Result<&'a [u8]> {
     let damaged = || damaged(what);
     let end = bytes.iter().position(|byte| *byte == b'\n').ok_or_else(damaged)?;
-    let (header, json) = (std::str::from_utf8(&bytes[..end]).map_err(|_| damaged())?, &bytes[end + 1..]);
+    let header = std::str::from_utf8(&bytes[..end]).map_err(|_| damaged())?;
+    let json = &bytes[end + 1..];
     let (version, checksum) =
         header.strip_prefix(magic).and_then(|rest| rest.trim_start().split_once(' ')).ok_or_else(damaged)?;
     match version.parse::<u32>().map_err(|_| damaged())? {

@@ -181,7 +181,8 @@ impl Timekeeper {
 
     fn observe(&self, state: &mut State, members: &Members) {
         let Some(mut judgement) = state.judgement else { return };
-        let (peers, now) = (members.peer_clocks(), self.clock.reading());
+        let peers = members.peer_clocks();
+        let now = self.clock.reading();
         let bucket_ns = state.bucket_time.filter(|known| known.is_current(now)).and_then(|known| {
             Some(known.answer_ns?.saturating_add(now.monotonic_ns - known.asked.monotonic_ns))
         });

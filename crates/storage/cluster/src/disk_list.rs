@@ -150,7 +150,8 @@ impl DiskList {
     /// [`ErrorKind::Unavailable`].
     pub fn write<'a>(&'a self, disk: &'a Disk, reaches: Vec<Reach>) -> BoxFuture<'a, Result<()>> {
         Box::pin(async move {
-            let (name, bytes) = (object_name(&disk.id, disk.number), encode(disk, reaches)?);
+            let name = object_name(&disk.id, disk.number);
+            let bytes = encode(disk, reaches)?;
             // Another node may have put the same announcement back, with other reaches.
             let created = self.bucket.unless_away(self.bucket.create(&name, bytes.into())).await;
             // Only a server without a cluster reads this list from a cached listing, which is outdated now.
@@ -243,7 +244,8 @@ impl DiskList {
         objects: &Objects,
         is_wanted: &(dyn Fn(&str) -> bool + Sync),
     ) -> Result<Vec<Entry>> {
-        let (known, mut entries) = (self.state.lock().known.clone(), BTreeMap::new());
+        let known = self.state.lock().known.clone();
+        let mut entries = BTreeMap::new();
         for (id, number) in objects.listed().filter(|(id, _)| known.is_none() || is_wanted(id)) {
             let name = object_name(id, number);
             let entry = match known.as_ref().and_then(|known| known.get(&name)) {
@@ -312,7 +314,8 @@ impl DiskList {
                 return Ok(());
             }
             let number = self.searches.fetch_add(1, Ordering::AcqRel) + 1;
-            let (objects, view) = (self.list().await?, members.view());
+            let objects = self.list().await?;
+            let view = members.view();
             let is_known = |id: &Arc<str>| {
                 view.members().iter().any(|status| status.member.disk == *id)
                     || view.missing_disks().iter().any(|disk| disk.id == *id)
@@ -341,7 +344,9 @@ impl DiskList {
     async fn compare(&self, members: &Members) -> Result<Listing> {
         // The known announcements are taken before the listing, because a later one may be absent from the listing without
         // being lost.
-        let (view, own, before) = (members.view(), members.own(), members.announced_disks());
+        let view = members.view();
+        let own = members.own();
+        let before = members.announced_disks();
         let mut objects = self.list().await?;
         self.complete_releases(&objects, members).await;
         self.withdraw_loss_report(&objects, &own.disk).await;
@@ -396,7 +401,8 @@ impl DiskList {
     /// Retries the release marks that could not be written, deletes outdated objects, and removes old releases from this node's
     /// gossip record.
     async fn complete_releases(&self, objects: &Objects, members: &Members) {
-        let (now_ns, releases) = (self.clock.now_ns(), self.state.lock().releases.clone());
+        let now_ns = self.clock.now_ns();
+        let releases = self.state.lock().releases.clone();
         for (id, (number, at_ns)) in releases {
             let is_marked = objects.released.get(&id).is_some_and(|marked| *marked >= number);
             if !is_marked && objects.newest.get(&id).is_none_or(|newest| *newest <= number) {
@@ -461,7 +467,8 @@ impl DiskList {
 /// Returns the node name and disk id of each disk that belongs to no healthy member and no longer has rows to
 /// wait for.
 fn removed(members: &Members, objects: &Objects) -> Vec<(Arc<str>, Arc<str>)> {
-    let (view, announced) = (members.view(), members.announced_disks());
+    let view = members.view();
+    let announced = members.announced_disks();
     let silent = view.ingesters().filter(|status| !status.is_healthy);
     let silent = silent.map(|status| (status.member.name.clone(), status.member.disk_id()));
     let missing = view.missing_disks().iter().map(|disk| (disk.node.clone(), disk.id.clone()));

@@ -101,7 +101,8 @@ impl Distributor {
         suspects: Suspects,
         pool: Pool,
     ) -> Self {
-        let (retry_budget, widths) = (RetryBudget::default(), Widths::default());
+        let retry_budget = RetryBudget::default();
+        let widths = Widths::default();
         Self(Arc::new(Inner { local, transport, view, suspects, pool, retry_budget, widths }))
     }
 }

@@ -121,7 +121,8 @@ impl ExpectedMembers {
             self.observe().join();
             self.publish(false);
             self.joined.notify_one();
-            let (mut revisions, own) = (self.record.watch(), self.members.own());
+            let mut revisions = self.record.watch();
+            let own = self.members.own();
             let is_own = |member: &ExpectedMember| member.incarnation == own.incarnation;
             let stored = revisions
                 .wait_for(|revision| revision.description.members.get(&own.name).is_some_and(is_own));
@@ -172,8 +173,10 @@ impl ExpectedMembers {
             self.publish(true);
         }
         schedule.silent = silent;
-        let (revision, observations) = (self.record.current(), self.observations.lock().clone());
-        let (stored, own_name) = (&revision.description.members, view.own_name());
+        let revision = self.record.current();
+        let observations = self.observations.lock().clone();
+        let stored = &revision.description.members;
+        let own_name = view.own_name();
         let wanted = observations.applied_to(stored, &view);
         schedule.outdated_since =
             (wanted != *stored).then(|| schedule.outdated_since.unwrap_or_else(Instant::now));
@@ -214,7 +217,8 @@ impl ExpectedMembers {
     fn publish(&self, is_read: bool) {
         // The lock keeps older conclusions from replacing newer ones.
         let observations = self.observations.lock();
-        let (revision, view) = (self.record.current(), self.members.view());
+        let revision = self.record.current();
+        let view = self.members.view();
         let roster = observations.applied_to(&revision.description.members, &view);
         if is_read {
             let peers = Some(self.peer_retention_in(&roster, &revision, &view));

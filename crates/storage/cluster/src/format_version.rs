@@ -121,8 +121,11 @@ impl FormatVersion {
         registry: &'a Registry,
     ) -> BoxFuture<'a, Result<Arc<Self>>> {
         Box::pin(async move {
-            let (own, note_path, clock) = (members.own(), directory.join(NOTE_FILE), bucket.clock());
-            let (note, reads) = (Note::read(&note_path), own.reads_format());
+            let own = members.own();
+            let note_path = directory.join(NOTE_FILE);
+            let clock = bucket.clock();
+            let note = Note::read(&note_path);
+            let reads = own.reads_format();
             let is_upgraded = note.as_ref().is_some_and(|note| note.reads < reads);
             let here = note.as_ref().filter(|note| note.bucket == place(bucket));
             let mut wait = here.filter(|note| note.reads == reads).map(|note| note.wait).unwrap_or_default();
@@ -201,7 +204,8 @@ impl FormatVersion {
 
     /// The version, and what follows from it for the current members.
     pub fn status(&self) -> FormatStatus {
-        let (view, newest) = (self.members.view(), self.reads);
+        let view = self.members.view();
+        let newest = self.reads;
         let state = self.state.lock();
         let version = state.version();
         let is_stored = state.is_stored();
@@ -247,7 +251,8 @@ impl FormatVersion {
     /// Takes the stored version from the members' records, and advances the wait. Returns whether a check of
     /// the bucket is due.
     fn follow_members(&self, view: &View) -> bool {
-        let (clock, mut state) = (self.bucket.clock(), self.state.lock());
+        let clock = self.bucket.clock();
+        let mut state = self.state.lock();
         let records = view.members().iter().filter_map(|status| status.member.format.as_ref());
         state.stored = records.map(|record| record.stored).fold(state.stored, Ord::max);
         let monotonic_ns = clock.monotonic_ns();
@@ -335,13 +340,15 @@ impl FormatVersion {
             let State { stored, wait, .. } = *self.state.lock();
             Note { bucket: place(&self.bucket), stored, reads: self.reads, wait: wait.in_whole_minutes() }
         };
-        let (release, reads) = (self.release.clone(), self.reads);
+        let release = self.release.clone();
+        let reads = self.reads;
         let record = Some(FormatRecord { release, reads, stored: note.stored, wait: note.wait });
         if self.members.own().format != record {
             self.members.update_own(|own| own.format = record);
         }
         if written.as_ref() != Some(&note) {
-            let (path, copy) = (self.note_path.clone(), note.clone());
+            let path = self.note_path.clone();
+            let copy = note.clone();
             // A full disk must not keep a node from running.
             if let Err(error) = base::task::run_blocking(move || copy.write(&path)).await {
                 tracing::warn!(%error, "cannot note the format version in the data directory");

@@ -148,7 +148,8 @@ impl Gatherer {
         range: TimeRange,
         completeness: &Completeness,
     ) -> Result<Option<PeerQuery>> {
-        let (view, has_others) = (self.0.view.borrow().clone(), self.0.transport.has_others());
+        let view = self.0.view.borrow().clone();
+        let has_others = self.0.transport.has_others();
         if !has_others
             && let Some(warning) = LostRows::of(&view).and_then(|lost| lost.warning(range.start_ns))
         {
@@ -181,7 +182,8 @@ impl Peers for Gatherer {
 
     fn streams(&self, local: Arc<dyn Recent>, query: StreamQuery) -> BoxFuture<'_, Result<PeerStreams>> {
         Box::pin(async move {
-            let (mut found, mut copies) = (PeerStreams::default(), copied_streams::CopiedStreams::default());
+            let mut found = PeerStreams::default();
+            let mut copies = copied_streams::CopiedStreams::default();
             let Some(mut peer_query) = self.peer_query(local.clone(), query.range, &query.completeness)?
             else {
                 if local.logs().catalogue_entry == UNCONFIRMED_ENTRY {

@@ -240,7 +240,8 @@ impl Gossip {
     /// unreached node may. Later, such nodes would find this side's disks in the bucket, so they can accept
     /// rows only as the majority. An outdated node is no member, but may always accept rows.
     fn note_strangers(&self) {
-        let (view, contacts) = (self.members.view(), self.contacts());
+        let view = self.members.view();
+        let contacts = self.contacts();
         let is_member = |address: &str| view.members().iter().any(|status| status.member.address == address);
         let unreached =
             contacts.iter().filter(|(address, contact)| contact.answer.is_err() && !is_member(address));
@@ -331,7 +332,8 @@ impl Gossip {
     }
 
     async fn resolve(&self) -> JoinTargets {
-        let (own, identity) = (self.members.own(), self.identity());
+        let own = self.members.own();
+        let identity = self.identity();
         let resolved = self.join_addresses.resolve(&own.address, identity.last_addresses()).await;
         self.contacts.lock().retain(|address, _| resolved.addresses.contains(address));
         resolved

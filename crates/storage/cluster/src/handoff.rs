@@ -225,7 +225,8 @@ impl Handoff {
         }
         let absences = &progress.absences;
         let will_be_there = |id: &str| survey.keeps_disk(id) || absences.may_return(id);
-        let (own_name, copies) = (self.members.own().name.clone(), self.network.copies);
+        let own_name = self.members.own().name.clone();
+        let copies = self.network.copies;
         // The announced sets count too: if an announced disk does not return, other nodes would consider these rows at risk
         // until they are flushed.
         if survey.reports.get(&own_name).is_some_and(|report| report.lacks_rows)
@@ -233,7 +234,8 @@ impl Handoff {
             || survey.is_distrusted(&own_name, copies, will_be_there)
         {
             tracing::info!("some data is in too few write-ahead logs; flushing all recent data to blocks");
-            let (stores, report) = (self.stores.clone(), self.report.clone());
+            let stores = self.stores.clone();
+            let report = self.report.clone();
             progress.own =
                 Some(base::task::spawn_job("handoff_flush", async move { flush(&stores, &report).await }));
         }
@@ -243,7 +245,8 @@ impl Handoff {
     /// turns, `TURN` apart, so that normally only the first one flushes them.
     async fn write_copies(&self, survey: &Survey, progress: &mut Progress) {
         progress.copies.retain(|_, task| !task.is_finished());
-        let (own_name, mut is_waiting) = (self.members.own().name.clone(), false);
+        let own_name = self.members.own().name.clone();
+        let mut is_waiting = false;
         for ((number, log), holders) in survey.orphans() {
             let key = (number, log.clone());
             if !holders.contains(&own_name) || progress.copies.contains_key(&key) {
@@ -254,7 +257,8 @@ impl Handoff {
                 is_waiting |= before > 0;
                 continue;
             }
-            let (store, report) = (self.stores[number].copies.clone(), self.report.clone());
+            let store = self.stores[number].copies.clone();
+            let report = self.report.clone();
             let writing = async move {
                 if let Err(error) = store.write_copies(log).await {
                     report.note_failure("flush the data of a removed node", &error);

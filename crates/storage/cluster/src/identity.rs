@@ -249,7 +249,8 @@ impl Identity {
     /// bucket. If the write fails, the identity has no mark.
     pub fn with_mark<'a>(mut self, bucket: &'a Bucket, own_name: &'a str) -> BoxFuture<'a, Self> {
         Box::pin(async move {
-            let (name, content) = (mark_name(own_name), format!("{:032x}", rand::random::<u128>()));
+            let name = mark_name(own_name);
+            let content = format!("{:032x}", rand::random::<u128>());
             let writing = async {
                 bucket.delete(&name).await?;
                 bucket.create(&name, content.clone().into()).await
@@ -316,7 +317,8 @@ impl Identity {
     }
 
     fn different_places(&self, own_name: &str, other: &Self, other_name: &str) -> Error {
-        let (place, other_place) = (&self.place, &other.place);
+        let place = &self.place;
+        let other_place = &other.place;
         let text = if place.may_be(other_place) {
             format!(
                 "the nodes {other_name:?} and {own_name:?} both name {place}, but have not found the same objects there, as happens with \

@@ -132,7 +132,8 @@ impl JoinAddresses {
     /// Resolves all entries. `own_address` is written to the lists. The `last_addresses` of members
     /// substitute for a list that cannot be read.
     pub async fn resolve(&self, own_address: &str, last_addresses: &[String]) -> JoinTargets {
-        let (mut resolved, mut failure) = (self.resolve_names().await, None);
+        let mut resolved = self.resolve_names().await;
+        let mut failure = None;
         for list in &self.lists {
             match list.update(own_address).await {
                 Ok(addresses) => resolved.addresses.extend(addresses),

@@ -172,7 +172,9 @@ impl Member {
 
     /// Returns the disk as this process has announced it; `None` before the first announcement.
     pub fn announced_disk(&self) -> Option<Disk> {
-        let (id, node, number) = (self.disk_id(), self.name.clone(), self.copies_number);
+        let id = self.disk_id();
+        let node = self.name.clone();
+        let number = self.copies_number;
         (number > 0).then(|| Disk { id, node, number, copies: self.copies.clone() })
     }
 

@@ -100,7 +100,8 @@ impl Members {
     pub(crate) fn judge_fitness(&self) {
         let mut judge = self.0.judge.lock();
         let offset_ns = self.0.clock.offset_ns();
-        let (unfitness, own) = (judge.judge(&self.view(), &self.peer_clocks(), offset_ns), self.own());
+        let unfitness = judge.judge(&self.view(), &self.peer_clocks(), offset_ns);
+        let own = self.own();
         if unfitness != own.unfitness {
             fitness::log_change(own.unfitness.as_ref(), unfitness.as_ref());
             self.update_own(|own| own.set_unfitness(unfitness));
@@ -156,7 +157,8 @@ impl Members {
 
     /// Returns the members that currently perform `role`, in failover order for `work` (rendezvous hashing).
     pub fn ranked(&self, role: Role, work: &str) -> Vec<Arc<Member>> {
-        let (mut members, seed) = (self.with_role(role), xxh3_64(work.as_bytes()));
+        let mut members = self.with_role(role);
+        let seed = xxh3_64(work.as_bytes());
         members
             .sort_by_cached_key(|member| std::cmp::Reverse(xxh3_64_with_seed(member.name.as_bytes(), seed)));
         members

@@ -68,7 +68,8 @@ impl MemoryNetwork {
 
     /// Sets the fault of requests from one address to another; `None` repairs the connection.
     pub fn set_fault(&self, from: &str, to: &str, fault: Option<Fault>) {
-        let (key, mut state) = ((from.to_owned(), to.to_owned()), self.state());
+        let key = (from.to_owned(), to.to_owned());
+        let mut state = self.state();
         match fault {
             Some(fault) => drop(state.faults.insert(key, fault)),
             None => drop(state.faults.remove(&key)),
@@ -112,7 +113,8 @@ impl MemoryNetwork {
 
 impl Transport for MemoryTransport {
     fn send(&self, address: &str, request: Request) -> BoxFuture<'_, Result<Bytes>> {
-        let (limit, to) = (request.timeout, address.to_owned());
+        let limit = request.timeout;
+        let to = address.to_owned();
         let delivery = self.network.clone().deliver(self.address.clone(), to.clone(), request);
         Box::pin(async move {
             let answer = timeout(limit, delivery).await;

@@ -116,7 +116,8 @@ impl<S: Append + Select + Recent + Follow + Operate + Copies + 'static> Node<S> 
 
     /// Returns the interface that operates this node's store. Its flushes also reach all other nodes.
     pub fn operate(&self, signal: Signal) -> Arc<dyn Operate> {
-        let (local, network) = (self.store(signal).clone(), self.gatherer.0.clone());
+        let local = self.store(signal).clone();
+        let network = self.gatherer.0.clone();
         Arc::new(OperateAll::new(local, network, self.handoff.clone(), signal))
     }
 
@@ -137,7 +138,8 @@ impl<S: Append + Select + Recent + Follow + Operate + Copies + 'static> Node<S> 
 
     /// Services by which other nodes use these stores, with the names of their operations.
     pub fn services(&self) -> Vec<(&'static str, Arc<dyn Service>)> {
-        let (stores, pool) = (self.stores.as_ref(), || self.pool.clone());
+        let stores = self.stores.as_ref();
+        let pool = || self.pool.clone();
         let append = stores.map(|store| staying(store.clone(), self.members.clone()));
         let recent = || stores.map(|store| -> Arc<dyn Recent> { store.clone() });
         let select = stores.map(|store| -> Arc<dyn Select> { store.clone() });

@@ -129,7 +129,8 @@ impl OwnDisk {
     pub fn open(&self, volume: Arc<dyn Volume>, run: u64, owner: Option<Arc<str>>) -> BoxFuture<'_, ()> {
         Box::pin(async move {
             let _checking = self.checking.lock().await;
-            let (id, (found, is_complete)) = (self.id(), volume.at_start());
+            let id = self.id();
+            let (found, is_complete) = volume.at_start();
             let stored = decode_history(&volume.read_history().await).ok().filter(|file| file.disk == id);
             let is_complete = is_complete
                 && stored.as_ref().is_none_or(|file| !file.lacks_rows && covers(&found, &file.ends));
@@ -213,7 +214,8 @@ impl OwnDisk {
             self.state.lock().lost_to = lost_to;
         }
         if losses.copies {
-            let (_repairing, former_id) = (self.repairing.write().await, self.id());
+            let _repairing = self.repairing.write().await;
+            let former_id = self.id();
             self.replace_id(volume, "files with copies for other nodes were removed").await;
             self.state.lock().former_id = Some(former_id);
             volume.accept_losses(Losses { copies: true, ..Losses::default() }).await?;
@@ -222,7 +224,8 @@ impl OwnDisk {
     }
 
     async fn replace_id(&self, volume: &dyn Volume, cause: &str) {
-        let (old_id, id) = (self.id(), volume.replace_id().await);
+        let old_id = self.id();
+        let id = volume.replace_id().await;
         tracing::warn!(%old_id, %id, "the disk of this node gets a new id, and the old one counts as lost, because {cause}");
         {
             let state = &mut *self.state.lock();

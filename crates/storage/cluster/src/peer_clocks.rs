@@ -73,7 +73,8 @@ impl ClockReadings {
 
     /// Compares the healthy peers in `view` with `clock`, ordered by name.
     pub fn compare(&self, view: &View, clock: &Clock) -> Vec<PeerClock> {
-        let (wall_ns, monotonic_ns) = (clock.now_ns(), clock.monotonic_ns());
+        let wall_ns = clock.now_ns();
+        let monotonic_ns = clock.monotonic_ns();
         let compare = |(name, sample): (&Arc<str>, &TimedReading)| {
             let status = view.member(name).filter(|status| status.is_healthy && !view.is_own(name))?;
             let RoundTrip { sent_ns, answered_ns } = sample.round_trip;

@@ -150,7 +150,8 @@ mod tests {
 
     #[test]
     fn a_later_run_does_not_hide_what_an_earlier_one_has_confirmed() {
-        let (reaches, id) = (Reaches::default(), "a".into());
+        let reaches = Reaches::default();
+        let id = "a".into();
         reaches.note(&[reach(10, 6), reach(20, 50), reach(10, 3)]);
         let after = |sequence| History { run: 20, earlier: vec![(10, reach(10, sequence).ends)] };
         assert!(!reaches.verify(&id, &after(5)));

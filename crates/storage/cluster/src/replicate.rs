@@ -260,7 +260,8 @@ impl Inner {
     /// The set names only disks that have confirmed a copy. The view may still have a disk that is gone. If this node's last
     /// announcement named that disk, a failure of this node would look like a loss of rows.
     fn plan(&self, view: &View) -> (usize, CopySet) {
-        let (logs, least) = (self.copies.min(view.ingester_count()), view.write_quorum(self.copies) - 1);
+        let logs = self.copies.min(view.ingester_count());
+        let least = view.write_quorum(self.copies) - 1;
         let wanted = logs.saturating_sub(1).max(least);
         let mut row = followers(view, &[]);
         // Leave out the followers in this node's zone. Otherwise the loss of that zone would look like a loss
@@ -284,15 +285,17 @@ impl Inner {
     /// Further followers are tried after a failure, and every `NEXT_FOLLOWER_AFTER` while copies are missing.
     async fn copy_to_followers(self: Arc<Self>, record: Record, enough: oneshot::Sender<Result<()>>) {
         let view = self.view.borrow().clone();
-        let ((wanted, planned), needed) = (self.plan(&view), view.write_quorum(self.copies) - 1);
+        let (wanted, planned) = self.plan(&view);
+        let needed = view.write_quorum(self.copies) - 1;
         let lease = self.waiting.lease(record.bytes.len() as u64);
         let mut followers = followers(&view, &self.suspects.names()).into_iter();
         let guarded_zone = guarded_zone(&view);
         let send = |follower| self.send(follower, record.bytes.clone());
         let mut lacks_other_zone = guarded_zone.is_some() && needed > 0;
         let mut running: FuturesUnordered<_> = followers.by_ref().take(wanted).map(send).collect();
-        let (mut enough, mut stored, mut reason) =
-            (Some(enough), Disks::new(), "there are too few of them".to_owned());
+        let mut enough = Some(enough);
+        let mut stored = Disks::new();
+        let mut reason = "there are too few of them".to_owned();
         let deadline = Instant::now() + COPY_TIMEOUT;
         let mut next_followers_at = Instant::now() + NEXT_FOLLOWER_AFTER;
         loop {
@@ -344,7 +347,8 @@ impl Inner {
     /// Sends a record to `follower`. Returns the id of the disk that stored the copy, and the follower's
     /// record.
     async fn send(&self, follower: &MemberStatus, record: Bytes) -> Result<(Arc<str>, Arc<Member>)> {
-        let (name, address) = (&follower.member.name, &follower.member.address);
+        let name = &follower.member.name;
+        let address = &follower.member.address;
         let request = Request { operation: COPY, body: record, timeout: COPY_TIMEOUT };
         let answer = self.transport.send(address, request).await;
         match answer.and_then(|answer| Receipt::decode(&answer)) {

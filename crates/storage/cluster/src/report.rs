@@ -112,7 +112,8 @@ impl ReportService {
     async fn own(&self) -> Report {
         self.disk.check().await;
         let states: Vec<LogState> = self.stores.iter().map(|store| store.log_state()).collect();
-        let (rows, lacks_rows) = (self.replicator.rows_in_memory(&states), self.disk.lacks_rows(&states));
+        let rows = self.replicator.rows_in_memory(&states);
+        let lacks_rows = self.disk.lacks_rows(&states);
         let stores = self.stores.iter().zip(states).zip(rows).map(|((store, state), rows)| StoreReport {
             own: state.name,
             replayed: state.replayed,
@@ -145,7 +146,8 @@ impl ReportService {
             });
             let mut reports: BTreeMap<_, _> = join_all(asked).await.into_iter().flatten().collect();
             reports.insert(view.own_name().clone(), own);
-            let (reaches, mut telling) = (self.members.reaches(), Vec::new());
+            let reaches = self.members.reaches();
+            let mut telling = Vec::new();
             reports.values().for_each(|report| reaches.note(&report.reaches));
             for (name, report) in &mut reports {
                 if report.history.as_ref().is_some_and(|history| !reaches.verify(&report.disk, history)) {

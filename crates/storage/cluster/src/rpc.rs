@@ -66,7 +66,8 @@ pub fn is_refused(error: &Error) -> bool {
 /// Whether `error` says that a process answers at the address, but not as a node with the same secret or TLS
 /// settings.
 pub fn is_rejected(error: &Error) -> bool {
-    let (mut cause, mut is_rejected) = (std::error::Error::source(error), false);
+    let mut cause = std::error::Error::source(error);
+    let mut is_rejected = false;
     while let Some(error) = cause {
         if let Some(error) = error.downcast_ref::<std::io::Error>() {
             return error.kind() == std::io::ErrorKind::InvalidData;

@@ -29,7 +29,8 @@ impl View {
     pub fn new(membership: &Membership, now_ns: i64) -> Self {
         let members = membership.members(now_ns);
         let ring = Ring::shared(leaders(&members));
-        let (missing_disks, knows_disks) = (membership.missing_disks().clone(), membership.knows_disks());
+        let missing_disks = membership.missing_disks().clone();
+        let knows_disks = membership.knows_disks();
         Self {
             own_name: membership.own().name.clone(),
             members,
@@ -51,7 +52,8 @@ impl View {
         } else {
             Ring::shared(leaders(&members))
         };
-        let (missing_disks, knows_disks) = (membership.missing_disks().clone(), membership.knows_disks());
+        let missing_disks = membership.missing_disks().clone();
+        let knows_disks = membership.knows_disks();
         Self {
             own_name: self.own_name.clone(),
             members,
@@ -190,7 +192,8 @@ impl View {
         if let Some(disk) = member.announced_disk() {
             return disk;
         }
-        let (id, node) = (member.disk_id(), member.name.clone());
+        let id = member.disk_id();
+        let node = member.name.clone();
         let others = self.ingesters().filter(|other| other.member.name != member.name);
         let mut disks: Vec<_> = others.map(|other| other.member.disk_id()).collect();
         disks.sort_unstable();

@@ -91,8 +91,9 @@ fn write_runs(ordinals: &[u32], out: &mut Vec<u8>) {
 /// Lays out the uncompressed index: a header of counts and table sizes, the end offsets of all entries, and
 /// then the bytes of the tables.
 fn encode_tables<'a>(sorted: impl Iterator<Item = &'a Posting<'a>>, streams: &ByteTable) -> Result<Vec<u8>> {
-    let (mut names, mut values, mut postings) =
-        (ByteTable::default(), ByteTable::default(), ByteTable::default());
+    let mut names = ByteTable::default();
+    let mut values = ByteTable::default();
+    let mut postings = ByteTable::default();
     let mut name_value_ends: Vec<u32> = Vec::new();
     let mut last = None;
     for ((name, value), ordinals) in sorted {

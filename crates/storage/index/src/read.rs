@@ -193,7 +193,9 @@ impl Index {
         }
         let mut rest = self.bytes(self.streams, ordinal as usize);
         let mut canonical = Vec::new();
-        let (mut value, mut first, mut last_name) = (0u64, true, None);
+        let mut value = 0u64;
+        let mut first = true;
+        let mut last_name = None;
         while !rest.is_empty() {
             let step = varint::take(&mut rest).ok_or_else(|| corrupt("truncated labels of a stream"))?;
             value = value
@@ -227,7 +229,9 @@ impl Index {
             return Ok(ordinals.map(|_| first).collect());
         }
         let mut groups: HashMap<Vec<u64>, u32, foldhash::fast::RandomState> = HashMap::default();
-        let (mut values, mut previous_values, mut last) = (Vec::new(), Vec::new(), None);
+        let mut values = Vec::new();
+        let mut previous_values = Vec::new();
+        let mut last = None;
         let mut first_ordinals = Vec::with_capacity(ordinals.size_hint().0);
         for ordinal in ordinals {
             values.clear();
@@ -363,7 +367,8 @@ impl Index {
 
     /// Number of the label name that a value belongs to: the first name whose range of values ends after it.
     fn name_of_value(&self, value: usize) -> usize {
-        let (mut low, mut high) = (0, self.name_count);
+        let mut low = 0;
+        let mut high = self.name_count;
         while low < high {
             let middle = low + (high - low) / 2;
             if self.values_of(middle).end <= value { low = middle + 1 } else { high = middle }
@@ -380,7 +385,8 @@ fn is_ascending<'a>(mut names: impl Iterator<Item = Option<&'a str>>) -> bool {
 
 /// Position in `range` for which `order` returns `Equal`.
 fn binary_search(range: Range<usize>, order: impl Fn(usize) -> std::cmp::Ordering) -> Option<usize> {
-    let (mut low, mut high) = (range.start, range.end);
+    let mut low = range.start;
+    let mut high = range.end;
     while low < high {
         let middle = low + (high - low) / 2;
         match order(middle) {

@@ -79,7 +79,8 @@ impl Bitmap {
     /// Adds all `rows`. Rows beyond the end are ignored.
     pub fn insert_range(&mut self, rows: Range<usize>) {
         for at in rows.start / 64..rows.end.div_ceil(64).min(self.words.len()) {
-            let (low, high) = (rows.start.saturating_sub(at * 64), (rows.end - at * 64).min(64));
+            let low = rows.start.saturating_sub(at * 64);
+            let high = (rows.end - at * 64).min(64);
             self.words[at] |= (u64::MAX << low) & (u64::MAX >> (64 - high));
         }
     }

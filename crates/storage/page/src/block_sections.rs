@@ -77,8 +77,9 @@ fn take_sections(
     search: &mut Vec<u8>,
     is_taken: impl Fn(usize, Tag) -> bool,
 ) -> Result<Vec<Vec<u8>>> {
-    let (mut taken, mut kept, mut rest) =
-        (vec![Vec::new(); pages.len()], Vec::with_capacity(search.len()), search.as_slice());
+    let mut taken = vec![Vec::new(); pages.len()];
+    let mut kept = Vec::with_capacity(search.len());
+    let mut rest = search.as_slice();
     for (at, page) in pages.iter_mut().enumerate() {
         for section in page.sections.iter().filter(|section| section.tag.in_search()) {
             let stored = rest.split_off(..section.stored_len as usize);

@@ -122,7 +122,8 @@ impl Page {
     /// [`base::ErrorKind::Corrupt`].
     pub fn describe(&self, body: &Bytes) -> Result<PageDescription> {
         if body.len() as u64 != self.body_len() {
-            let (found, expected) = (body.len(), self.body_len());
+            let found = body.len();
+            let expected = self.body_len();
             return Err(Error::corrupt(format!("page body of {found} bytes instead of {expected}")));
         }
         let parts = [body.clone()];

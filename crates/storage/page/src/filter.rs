@@ -72,8 +72,8 @@ impl<'a> Filter<'a> {
         let (seed, rest) = bytes.split_first_chunk::<8>().ok_or_else(corrupt)?;
         let (segment_len, rest) = rest.split_first_chunk::<4>().ok_or_else(corrupt)?;
         let (segments_len, fingerprints) = rest.split_first_chunk::<4>().ok_or_else(corrupt)?;
-        let (segment_len, segments_len) =
-            (u32::from_le_bytes(*segment_len), u32::from_le_bytes(*segments_len));
+        let segment_len = u32::from_le_bytes(*segment_len);
+        let segments_len = u32::from_le_bytes(*segments_len);
         let expected = u64::from(segments_len) + 2 * u64::from(segment_len);
         let has_whole_segments = match segment_len {
             0 => segments_len == 0,

@@ -211,7 +211,8 @@ fn period_key(ts_ns: i64, bits: u32) -> u64 {
 }
 
 fn matcher_keys(matcher: &Matcher, name_kind: Kind, pair_kind: Kind) -> KeyCondition {
-    let (name, value) = (matcher.name.as_bytes(), matcher.value.as_bytes());
+    let name = matcher.name.as_bytes();
+    let value = matcher.value.as_bytes();
     match matcher.op {
         _ if matcher.matches_empty() => Vec::new(),
         MatchOp::Equal => vec![vec![pair_kind.wanted(filter::value_key(name, value))]],
@@ -246,7 +247,8 @@ fn text_keys(texts: &[Vec<u8>], bounded: &[Vec<u8>]) -> Vec<Key> {
 }
 
 fn id_keys(texts: &[Vec<u8>]) -> Vec<Key> {
-    let (mut keys, mut hashes) = (Vec::new(), Vec::new());
+    let mut keys = Vec::new();
+    let mut hashes = Vec::new();
     for text in texts {
         gram::for_each_id(text, |id| {
             let minimizer = if id.len() < LONG.window_bytes { SHORT } else { LONG };

@@ -142,8 +142,8 @@ impl Page {
 
     /// Sections of the body that `request` needs.
     pub fn needed_sections(&self, request: &ScanRequest) -> impl Iterator<Item = &Section> {
-        let (body, needs) =
-            (self.sections.iter().filter(|section| !section.tag.in_search()), self.needs(request));
+        let body = self.sections.iter().filter(|section| !section.tag.in_search());
+        let needs = self.needs(request);
         body.filter(move |section| needs(section.tag))
     }
 

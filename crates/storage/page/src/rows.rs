@@ -100,7 +100,8 @@ impl<'a> RunSlice<'a> {
         if fits(end) {
             return end;
         }
-        let (mut low, mut high) = (start, end);
+        let mut low = start;
+        let mut high = end;
         while low < high {
             let middle = low + (high - low).div_ceil(2);
             if fits(middle) { low = middle } else { high = middle - 1 }

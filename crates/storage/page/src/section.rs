@@ -62,7 +62,8 @@ impl Section {
         let (codec, rest) = input.split_first().ok_or_else(cut)?;
         *input = rest;
         let mut length = || varint::take(input).and_then(|v| u32::try_from(v).ok()).ok_or_else(cut);
-        let (stored_len, raw_len) = (length()?, length()?);
+        let stored_len = length()?;
+        let raw_len = length()?;
         let (checksum, rest) = input.split_first_chunk::<4>().ok_or_else(cut)?;
         *input = rest;
         let codec = Codec::from_byte(*codec)
@@ -351,7 +352,8 @@ impl<'a> PageBody<'a> {
     /// Returns the stored bytes of `section`, which begins at offset `start` of the body, and verifies its
     /// checksum.
     fn slice(&self, section: &Section, start: u64) -> Result<&'a [u8]> {
-        let (tag, len) = (section.tag.number(), section.stored_len as usize);
+        let tag = section.tag.number();
+        let len = section.stored_len as usize;
         let bytes = if len == 0 { Some(&[][..]) } else { self.find(start, len) };
         let bytes =
             bytes.ok_or_else(|| Error::bug("incomplete page").with_source(MissingSection(section.tag)))?;

@@ -73,7 +73,8 @@ fn search_template_index(raw: &Bytes, runs: usize, key: model::filter::BodyKey) 
     let stats = RunStats { min_ns: i64::MIN, max_ns: i64::MAX, rows: 1, bytes: 0 };
     for matches in search_requests(key).iter().filter_map(|request| index.search(request).ok()) {
         matches.of_run(1, 0, TimeRange::ALL);
-        let (table, request) = (matches.counts(0), count_request());
+        let table = matches.counts(0);
+        let request = count_request();
         let runs = (0..runs as u32).map(|run| (run, stats, 0));
         CountQuery::new(table.as_ref(), &request)
             .and_then(|query| query.add(runs, &mut CountAccumulator::new(&request)));
@@ -136,7 +137,8 @@ fn field_requests() -> Vec<ScanRequest> {
             Some(Comparisons { reader, thresholds: vec![100.0], required: Some(100.0..=f64::MAX) });
         let tested =
             vec![TestedField { name: "id".to_owned(), description: String::new(), outcome, comparisons }];
-        let (number, number_reader) = (Some("status".to_owned()), Some(reader));
+        let number = Some("status".to_owned());
+        let number_reader = Some(reader);
         let fields = Some(FieldProjection { format, names: names.clone(), tested, number, number_reader });
         let reduction = Reduction { fields, names: Some(names), ..Reduction::default() };
         ScanRequest::all().with_reduction(Some(reduction.into()))

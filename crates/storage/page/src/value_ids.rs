@@ -53,8 +53,8 @@ impl ValueIds {
     }
 
     pub fn from_integers(values: &[u64]) -> Self {
-        let (least, greatest) =
-            (values.iter().min().copied().unwrap_or(0), values.iter().max().copied().unwrap_or(0));
+        let least = values.iter().min().copied().unwrap_or(0);
+        let greatest = values.iter().max().copied().unwrap_or(0);
         match usize::try_from(greatest - least) {
             Ok(range) if range < TABLE_ENTRIES_PER_VALUE * values.len() + TABLE_ENTRIES_MIN => {
                 Self::from_table(values.iter().map(|value| (value - least) as usize), range + 1)
@@ -141,7 +141,8 @@ impl ValueIds {
         mut find_id: impl FnMut(T, u32) -> u32,
     ) -> Self {
         let mut out = Self { ids: Vec::with_capacity(values.size_hint().0), firsts: Vec::new() };
-        let (mut last, mut are_different) = (None, false);
+        let mut last = None;
+        let mut are_different = false;
         for (at, value) in (0u32..).zip(values) {
             let next = out.firsts.len() as u32;
             let id = match last {

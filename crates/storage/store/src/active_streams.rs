@@ -32,7 +32,8 @@ impl Engine {
         (limits, policies): (&Limits, &IngestionPolicies),
     ) {
         let wait = {
-            let (mut search, now_ns) = (tenant.admission.search.lock(), self.clock.monotonic_ns());
+            let mut search = tenant.admission.search.lock();
+            let now_ns = self.clock.monotonic_ns();
             let has_ended = |wait: &Shared<_>| wait.clone().now_or_never().is_some();
             if self.is_copied && now_ns - std::mem::replace(&mut search.batch_ns, now_ns) > QUIET_NS {
                 search.wait.take_if(|wait| has_ended(wait));
@@ -52,7 +53,9 @@ impl Engine {
         tenant: &Arc<TenantState>,
         policies: &IngestionPolicies,
     ) -> Shared<BoxFuture<'static, ()>> {
-        let (engine, tenant, policies) = (self.clone(), tenant.clone(), policies.clone());
+        let engine = self.clone();
+        let tenant = tenant.clone();
+        let policies = policies.clone();
         let search = base::task::spawn_job("active_streams", async move {
             let partial = PartialResponse::default();
             let searched = engine.search_streams(&tenant, policies, &partial).await;
@@ -72,13 +75,15 @@ impl Engine {
         policies: IngestionPolicies,
         partial: &PartialResponse,
     ) -> Result<()> {
-        let (signal, now_ns) = (self.signal, self.clock.now_ns());
+        let signal = self.signal;
+        let now_ns = self.clock.now_ns();
         let range =
             TimeRange::new(now_ns.saturating_sub(self.config.ingester.chunk_idle_period.ns()), i64::MAX);
         let budget = ByteBudget::new("search for active streams", self.memory.query_bytes);
         let query = StreamQuery::new(tenant.name.clone(), signal, range, budget);
         let query = StreamQuery { completeness: partial.completeness(), ..query };
-        let (found, owner) = (select::streams(self, query, Deletions::default()).await?, tenant.clone());
+        let found = select::streams(self, query, Deletions::default()).await?;
+        let owner = tenant.clone();
         let register = move || {
             let streams = found.iter().filter_map(|stats| {
                 let last_ns = stats.runs.iter().map(|run| run.max_ns).max()?;

@@ -137,7 +137,8 @@ struct StreamCounts {
 
 impl StreamCounts {
     fn new(batch: &Batch, limits: &Limits, policy: &IngestionPolicy) -> Self {
-        let (signal, nodes) = (batch.signal(), [batch.leaders(), 1]);
+        let signal = batch.signal();
+        let nodes = [batch.leaders(), 1];
         Self {
             tenant: nodes.map(|nodes| policy.max_streams(signal, limits, nodes)),
             owner: nodes.map(|nodes| limits.max_streams_of_owner(signal, nodes)),
@@ -160,7 +161,8 @@ impl StreamCounts {
 
     /// Counts a new stream, and returns the hashed name of its holder.
     fn take(&self, shares: &mut Shares, owner: StreamOwner<'_>) -> Result<u32, RejectReason> {
-        let (holder, [here, limit]) = (owner.hashed(), self.owner);
+        let holder = owner.hashed();
+        let [here, limit] = self.owner;
         if here > 0 && holder.owners[0].is_some_and(|owner| shares.owned(owner) >= here) {
             return Err(RejectReason::OwnerLimit { limit });
         }
@@ -250,7 +252,8 @@ impl Admission {
         policies: &IngestionPolicies,
         now_ns: i64,
     ) -> AdmissionResult {
-        let (mut admitted, streams) = (AdmissionResult::default(), batch.streams().enumerate());
+        let mut admitted = AdmissionResult::default();
+        let streams = batch.streams().enumerate();
         // Imports are exempt: a year of history has far more streams than are ever active at once, and must
         // not lock out the live streams.
         if batch.is_import() {
@@ -365,7 +368,8 @@ impl Admission {
         streams: impl Iterator<Item = (LabelsRef<'s>, u64, i64)>,
         policies: &IngestionPolicies,
     ) -> u64 {
-        let (deletions, mut groups) = (self.deletions.lock(), self.groups.lock());
+        let deletions = self.deletions.lock();
+        let mut groups = self.groups.lock();
         let is_deleted = |labels: LabelsRef<'_>, last_ns: i64| {
             let mut later = deletions.iter().filter(|(_, until_ns)| last_ns <= *until_ns);
             later.any(|(matchers, _)| matchers.iter().all(|matcher| matcher.matches_labels(labels)))
@@ -380,7 +384,8 @@ impl Admission {
     /// Records a delete request, so that stored rows do not reactivate the streams that match `matchers` and
     /// have no row after `until_ns`.
     pub fn note_deletion(&self, matchers: &[Matcher], until_ns: i64) {
-        let (mut deletions, deletion) = (self.deletions.lock(), (matchers.to_vec(), until_ns));
+        let mut deletions = self.deletions.lock();
+        let deletion = (matchers.to_vec(), until_ns);
         if !deletions.contains(&deletion) {
             deletions.push(deletion);
         }
@@ -421,8 +426,8 @@ impl ActiveStreams {
     ) {
         self.oldest_ns = now_ns.min(self.oldest_ns);
         for (position, stream) in checked {
-            let (fingerprint, holder) =
-                (stream.fingerprint(), StreamOwner::of(signal, stream.labels).hashed());
+            let fingerprint = stream.fingerprint();
+            let holder = StreamOwner::of(signal, stream.labels).hashed();
             // Remove the stream first, so that the check treats known and new streams alike. `known` is 1 if
             // it was there.
             let known = self.remove(&[fingerprint], i64::MAX);

@@ -60,7 +60,8 @@ impl Engine {
     pub async fn append(self: &Arc<Self>, batch: Batch) -> Result<Ack> {
         self.check_ready()?;
         if batch.signal() != self.signal {
-            let (theirs, ours) = (batch.signal().name(), self.signal.name());
+            let theirs = batch.signal().name();
+            let ours = self.signal.name();
             return Err(Error::bug(format!("the store of {ours} received a batch of {theirs}")));
         }
         let tenant = self.tenant(batch.tenant());
@@ -134,7 +135,8 @@ impl Engine {
         // Copies on other nodes are complete batches, also of samples.
         let encoded = batch.compress(&self.pool, Compression::Small).await?;
         let (written, copied) = start_copying(replicate, log, encoded.clone());
-        let (engine, owner) = (self.clone(), tenant.clone());
+        let engine = self.clone();
+        let owner = tenant.clone();
         let inserting = base::task::spawn_job("append", async move {
             engine.log_and_insert(&owner, batch, Record::Batch(encoded, Some(written)), reservation).await
         });
@@ -203,7 +205,8 @@ impl Engine {
             if self.catalogue.state().is_stored(&self.catalogue.writer(), &tenant.name, position) {
                 return Ok(());
             }
-            let (engine, tenant) = (self.clone(), tenant.clone());
+            let engine = self.clone();
+            let tenant = tenant.clone();
             // The flush runs in its own task, because a large flush outlasts the client's timeout. Otherwise
             // the flush would be cancelled, and the next request would start over.
             let flushing = base::task::spawn_job("flush_unreplicated", async move {

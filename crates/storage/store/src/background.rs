@@ -87,7 +87,8 @@ struct RetentionSchedules {
 impl RetentionSchedules {
     fn new(engine: &Engine, now_ns: i64) -> Self {
         let revision = (engine.size_limits)().revision;
-        let (retention, rewriting) = (retention_interval(engine), rewriting_interval(&engine.config));
+        let retention = retention_interval(engine);
+        let rewriting = rewriting_interval(&engine.config);
         Self {
             revision,
             retention: Schedule::new(retention, now_ns),
@@ -501,7 +502,8 @@ fn spawn_flush(engine: &Arc<Engine>, tenant: &Arc<TenantState>, reason: FlushRea
     if !tenant.schedule_flush() {
         return;
     }
-    let (engine, tenant) = (engine.clone(), tenant.clone());
+    let engine = engine.clone();
+    let tenant = tenant.clone();
     base::task::spawn_job("flush_tenant", async move {
         // The flag is also cleared after a panic; otherwise the tenant would never be flushed again.
         let _done = OnDrop(|| tenant.unschedule_flush());

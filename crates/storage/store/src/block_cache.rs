@@ -202,7 +202,9 @@ impl BlockCache {
         let verdict_bytes = memory.filter_cache_bytes / VERDICT_SHARE;
         let filters = undivided_cache(memory.filter_cache_bytes - key_bytes - verdict_bytes);
         let pages = page_cache(memory.page_cache_bytes);
-        let (blocks, filters, pages) = (Arc::new(blocks), Arc::new(filters), Arc::new(pages));
+        let blocks = Arc::new(blocks);
+        let filters = Arc::new(filters);
+        let pages = Arc::new(pages);
         Self {
             bucket,
             blocks,
@@ -334,7 +336,8 @@ impl BlockCache {
                 fetched.pop().ok_or_else(|| Error::bug("the bucket returned no bytes for a range"))?;
             block.check_search(range, bytes)
         };
-        let (key, all) = ((block.name().clone(), SearchPart::All), block.search_range());
+        let key = (block.name().clone(), SearchPart::All);
+        let all = block.search_range();
         if let Some(cached) = self.filters.get(&key) {
             return Ok(cached);
         }
@@ -397,7 +400,8 @@ impl BlockCache {
         stats: &ScanStats,
         round_trips: &RoundTrips,
     ) -> Result<Vec<Bytes>> {
-        let (requests, round) = (AtomicU64::new(0), round_trips.0.load(Ordering::Relaxed) + 1);
+        let requests = AtomicU64::new(0);
+        let round = round_trips.0.load(Ordering::Relaxed) + 1;
         let fetched =
             self.bucket.get_ranges_anywhere(&meta.name, meta.size_bytes, ranges, rounding, &requests).await;
         let requests = requests.into_inner();
@@ -410,8 +414,10 @@ impl BlockCache {
         stats.fetched_bytes.fetch_add(bytes, Ordering::Relaxed);
         fetched.map_err(|error| match error.kind() {
             ErrorKind::Missing => {
-                let (name, rfc3339) = (&meta.name, model::time::rfc3339);
-                let (min, max) = (rfc3339(meta.min_ns), rfc3339(meta.max_ns));
+                let name = &meta.name;
+                let rfc3339 = model::time::rfc3339;
+                let min = rfc3339(meta.min_ns);
+                let max = rfc3339(meta.max_ns);
                 Error::corrupt(format!(
                     "block {name} with data from {min} to {max} is in the catalogue, but its object is \
                      missing in the bucket: restore it from a backup"

@@ -176,7 +176,9 @@ impl Catalogue {
     /// Creates the catalogue of `signal` in `bucket` without reading it. `writer` is the name of the
     /// write-ahead log of this process.
     pub fn new(bucket: Bucket, signal: Signal, writer: String, clock: Clock) -> Self {
-        let (writer, state, log) = (RwLock::new(writer.into()), ArcSwap::default(), Mutex::default());
+        let writer = RwLock::new(writer.into());
+        let state = ArcSwap::default();
+        let log = Mutex::default();
         Self {
             bucket,
             signal,
@@ -316,10 +318,11 @@ impl Catalogue {
         nonce: u64,
     ) -> BoxFuture<'a, Result<bool>> {
         Box::pin(async move {
-            let (began_ns, anchor) = (self.clock.now_ns(), self.anchor());
+            let began_ns = self.clock.now_ns();
+            let anchor = self.anchor();
             let header = Header::new(ObjectKind::Entry, self.signal, sequence, &self.writer(), nonce);
-            let (name, bytes) =
-                (object_name(self.signal, sequence, ObjectKind::Entry), encode(&header, change)?);
+            let name = object_name(self.signal, sequence, ObjectKind::Entry);
+            let bytes = encode(&header, change)?;
             if self.state().sequence >= sequence || !self.put_entry(&name, bytes.clone()).await? {
                 return Ok(false);
             }
@@ -330,7 +333,8 @@ impl Catalogue {
             if !self.is_anchored(anchor).await? {
                 return Ok(false);
             }
-            let (id, list) = ((sequence, ObjectKind::Entry), PartList::default());
+            let id = (sequence, ObjectKind::Entry);
+            let list = PartList::default();
             self.accept(&LogObject { id, bytes, change: change.clone(), list }).await;
             // Another writer may have added the next entry while this one waited for the bucket's answers.
             log.read_ns = Some(began_ns);
@@ -367,7 +371,8 @@ impl Catalogue {
                 self.read_all_blocks().await?;
             }
             {
-                let (mut log, state) = (self.log.lock().await, self.state());
+                let mut log = self.log.lock().await;
+                let state = self.state();
                 if state.has_all_names() && !self.is_stale(&log) && self.writes_parts(&state, &log.days) {
                     self.maintain_log(&mut log).await;
                     self.audit_parts(&mut log).await?;

@@ -173,7 +173,8 @@ impl Engine {
         mut skipped: HashSet<String>,
         mode: CompactionMode,
     ) -> Result<Option<Vec<Arc<BlockMeta>>>> {
-        let (tenant, start_ns) = (&meta.tenant, meta.day().saturating_mul(DAY_NS));
+        let tenant = &meta.tenant;
+        let start_ns = meta.day().saturating_mul(DAY_NS);
         let day = TimeRange::new(start_ns, start_ns.saturating_add(DAY_NS));
         let of_day = self.catalogue.state().known_blocks_in(tenant, day);
         let max_ns = of_day.iter().map(|block| block.max_ns).fold(meta.max_ns, i64::max);
@@ -221,7 +222,8 @@ impl Engine {
         done: &mut CompactionStats,
     ) -> Result<()> {
         let Some(first) = inputs.first() else { return Ok(()) };
-        let (tenant, began) = (&first.tenant, Instant::now());
+        let tenant = &first.tenant;
+        let began = Instant::now();
         let merged = async { self.write_merged(self.open_inputs(inputs).await?, mode).await };
         let written = match merged.await {
             Ok(written) => written,
@@ -244,7 +246,8 @@ impl Engine {
             return Ok(());
         }
         let MergeOutput { metas, duplicates, .. } = written;
-        let (blocks, rows) = (metas.len(), metas.iter().map(|meta| meta.rows).sum::<u64>());
+        let blocks = metas.len();
+        let rows = metas.iter().map(|meta| meta.rows).sum::<u64>();
         if !self.replace(inputs, metas).await? {
             tracing::info!(%tenant, "another process has compacted these blocks; discarding this result");
             return Ok(());
@@ -391,7 +394,8 @@ impl Engine {
                 merger.next_keys = self.key_collector(raw_bytes, &metas);
             }
             let after: u64 = metas.iter().map(|meta| meta.rows).sum();
-            let (duplicates, deleted) = (merger.duplicates(), merger.deleted());
+            let duplicates = merger.duplicates();
+            let deleted = merger.deleted();
             if before != after + duplicates + deleted {
                 let what = format!(
                     "a compaction of {before} rows returned {after} rows, {duplicates} duplicates and {deleted} deleted rows"
@@ -420,14 +424,16 @@ impl Engine {
             let began = Instant::now();
             let (next, step) = self.pool.run(move || merger.step()).await?;
             merger = next;
-            let (took, mut block) = (began.elapsed(), None);
+            let took = began.elapsed();
+            let mut block = None;
             match step? {
                 MergeStep::Continue => {}
                 MergeStep::Fetch(number, ranges) => {
                     let meta = merger
                         .input(number)
                         .ok_or_else(|| Error::bug("a compaction refers to an unknown input"))?;
-                    let (stats, round_trips) = (ScanStats::default(), RoundTrips::default());
+                    let stats = ScanStats::default();
+                    let round_trips = RoundTrips::default();
                     let fetched = self.block_cache.fetch_ranges(meta, &ranges, &stats, &round_trips).await;
                     merger.add_fetched(number, fetched.map_err(|error| input_error(number, error))?);
                 }

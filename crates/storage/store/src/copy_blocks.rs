@@ -98,7 +98,8 @@ impl BlockCopy {
         tenant: Option<&'a Tenant>,
     ) -> BoxFuture<'a, Result<Self>> {
         Box::pin(async move {
-            let (source, target) = (catalogue(from, signal), catalogue(to, signal));
+            let source = catalogue(from, signal);
+            let target = catalogue(to, signal);
             source.open().await?;
             target.open().await?;
             let mut copy = Self {
@@ -121,8 +122,10 @@ impl BlockCopy {
 
     /// Lists the blocks that the target lacks. Returns how many blocks it already has.
     fn find_missing(&mut self) -> u64 {
-        let (source, target) = (self.source.state(), self.target.state());
-        let (mut missing, mut present) = (Vec::new(), 0);
+        let source = self.source.state();
+        let target = self.target.state();
+        let mut missing = Vec::new();
+        let mut present = 0;
         let is_wanted = |meta: &&Arc<BlockMeta>| {
             self.tenant.as_ref().is_none_or(|tenant| meta.tenant == *tenant)
                 && !self.gone.contains(&meta.name)
@@ -197,7 +200,8 @@ impl BlockCopy {
             let Err(error) = self.check_complete() else { return Ok(()) };
             tracing::error!(%error, "data is missing");
             self.copy_damaged().await?;
-            let (target, mut added) = (self.target.state(), self.lost());
+            let target = self.target.state();
+            let mut added = self.lost();
             added.retain(|meta| !target.has(&meta.tenant, &meta.name));
             self.target.commit(&Change { added, ..Change::default() }).await?;
             self.to.announce_change().await;
@@ -222,7 +226,8 @@ impl BlockCopy {
             let copies =
                 futures_util::stream::iter(group.clone()).map(|meta| copy_block(&self.from, &self.to, meta));
             let mut copies = copies.buffered(PARALLEL_BLOCKS);
-            let (mut added, mut stats) = (Vec::with_capacity(group.len()), self.stats);
+            let mut added = Vec::with_capacity(group.len());
+            let mut stats = self.stats;
             let mut gone = Vec::new();
             while let Some((meta, is_there)) = copies.try_next().await? {
                 if !is_there {
@@ -304,7 +309,8 @@ async fn object_sizes(catalogue: &Catalogue) -> Result<HashMap<String, u64>> {
 
 /// Names of the blocks that `catalogue` lists, but whose objects are missing or truncated.
 async fn lost_names(catalogue: &Catalogue) -> Result<HashSet<String>> {
-    let (state, sizes) = (catalogue.state(), object_sizes(catalogue).await?);
+    let state = catalogue.state();
+    let sizes = object_sizes(catalogue).await?;
     let lost = state.all_blocks().filter(|meta| sizes.get(&meta.name) != Some(&meta.size_bytes));
     Ok(lost.map(|meta| meta.name.clone()).collect())
 }

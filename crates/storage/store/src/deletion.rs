@@ -126,7 +126,8 @@ impl Engine {
             }
             let tenant = self.tenant(deletion.tenant());
             tenant.admission.note_deletion(deletion.matchers(), until_ns);
-            let (heads, wanted) = (tenant.heads(), deletion.clone());
+            let heads = tenant.heads();
+            let wanted = deletion.clone();
             let in_heads = move || {
                 heads.iter().flat_map(|head| head.fingerprints(wanted.matchers())).collect::<Vec<_>>()
             };
@@ -137,7 +138,8 @@ impl Engine {
                 let block = self.block_cache.get(meta, &ScanStats::default(), &RoundTrips::default()).await?;
                 let wanted = deletion.clone();
                 let in_block = move || {
-                    let (fingerprints, range) = (block.fingerprints()?, wanted.range());
+                    let fingerprints = block.fingerprints()?;
+                    let range = wanted.range();
                     let ordinals = block.matching_streams(wanted.matchers(), range)?;
                     let found =
                         ordinals.iter().filter_map(|ordinal| fingerprints.get(*ordinal as usize).copied());
@@ -174,7 +176,8 @@ impl Engine {
     ) -> BoxFuture<'a, Result<(u64, Progress)>> {
         Box::pin(async move {
             self.catalogue.refresh().await?;
-            let (mut rows, mut progress) = (0, Progress::default());
+            let mut rows = 0;
+            let mut progress = Progress::default();
             let folders = progress.open_days(&*self.catalogue.state_for_maintenance().await?, &**deletion);
             for folder in folders {
                 let mut blocks = self.catalogue.blocks_in_folder(deletion.tenant(), &folder).await?;
@@ -201,7 +204,8 @@ impl Engine {
     ) -> Result<Option<u64>> {
         let _turn = self.unmergeable_blocks.lock().await;
         let block = self.block_cache.get(meta, &ScanStats::default(), &RoundTrips::default()).await?;
-        let (mut cursor, mut total) = (self.open_matching(block, deletion).await?, None);
+        let mut cursor = self.open_matching(block, deletion).await?;
+        let mut total = None;
         loop {
             let deletion = deletion.clone();
             let count = move |stream: &Stream, rows: RowColumns| {
@@ -214,7 +218,8 @@ impl Engine {
 
     /// A cursor over the streams of `block` that `deletion` concerns.
     async fn open_matching(&self, block: Arc<Block>, deletion: &Arc<dyn Deletion>) -> Result<BlockCursor> {
-        let (wanted, budget) = (deletion.clone(), self.compaction_memory.clone());
+        let wanted = deletion.clone();
+        let budget = self.compaction_memory.clone();
         let open = move || {
             let ordinals = block.matching_streams(wanted.matchers(), wanted.range())?;
             BlockCursor::new(block, &ordinals, &budget)

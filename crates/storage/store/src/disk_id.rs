@@ -43,7 +43,8 @@ fn load_or_create(wal_directory: &Path, is_new: bool) -> Arc<str> {
 
 /// The bytes that [`write_history`] has stored; none if they cannot be read. Does blocking disk I/O.
 pub fn read_history(wal_directory: &Path) -> Vec<u8> {
-    let (file, mut bytes) = (File::open(wal_directory.join(FOLDER).join(HISTORY_FILE)), Vec::new());
+    let file = File::open(wal_directory.join(FOLDER).join(HISTORY_FILE));
+    let mut bytes = Vec::new();
     let read = file.and_then(|file| file.take(HISTORY_BYTES_MAX).read_to_end(&mut bytes));
     read.map(|_| bytes).unwrap_or_default()
 }

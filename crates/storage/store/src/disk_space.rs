@@ -53,7 +53,8 @@ pub fn make_room<'a>(engines: &'a [&'a Arc<Engine>]) -> BoxFuture<'a, Result<()>
 /// Bytes by which the free space is below `compactor.retention_free_space`. A setting within the reserve would never take effect,
 /// because pushes are rejected first, so it counts as a little more than the reserve.
 async fn missing_bytes(engine: &Engine) -> u64 {
-    let (setting_bytes, disk) = ((engine.size_limits)().free_bytes, engine.block_disk.clone());
+    let setting_bytes = (engine.size_limits)().free_bytes;
+    let disk = engine.block_disk.clone();
     if setting_bytes == 0 {
         return 0;
     }
@@ -68,7 +69,9 @@ async fn missing_bytes(engine: &Engine) -> u64 {
 /// Errors of [`make_room`].
 pub fn free<'a>(engines: &'a [&'a Arc<Engine>], missing_bytes: u64) -> BoxFuture<'a, Result<()>> {
     Box::pin(async move {
-        let (mut blocks, mut freed_bytes, mut result) = (Vec::new(), 0, Ok(()));
+        let mut blocks = Vec::new();
+        let mut freed_bytes = 0;
+        let mut result = Ok(());
         for engine in engines.iter().filter(|engine| engine.division.leads(engine.signal)) {
             let now_ns = engine.clock.confirmed_ns();
             engine.catalogue.complete_state().await?;
@@ -87,7 +90,8 @@ pub fn free<'a>(engines: &'a [&'a Arc<Engine>], missing_bytes: u64) -> BoxFuture
             blocks.extend(state.all_blocks().filter(is_old).map(|meta| (meta.clone(), engine)));
         }
         blocks.sort_by_key(|(meta, _)| meta.max_ns);
-        let (mut readers, mut chosen) = (PerSignal::new(|_| None), Vec::new());
+        let mut readers = PerSignal::new(|_| None);
+        let mut chosen = Vec::new();
         for (meta, engine) in blocks {
             if freed_bytes >= missing_bytes {
                 break;
@@ -116,7 +120,9 @@ async fn remove_oldest(engines: &[&Arc<Engine>], blocks: &[Arc<BlockMeta>]) -> R
     for engine in engines {
         let mut removed = Vec::new();
         for meta in blocks.iter().filter(|meta| meta.signal == engine.signal) {
-            let (tenant, name, at_ns) = (meta.tenant.clone(), meta.name.clone(), engine.clock.confirmed_ns());
+            let tenant = meta.tenant.clone();
+            let name = meta.name.clone();
+            let at_ns = engine.clock.confirmed_ns();
             tracing::warn!(
                 %tenant, block = name, rows = meta.rows, bytes = meta.size_bytes,
                 "removing the oldest block, because less than compactor.retention_free_space or the reserve is free"
@@ -130,7 +136,8 @@ async fn remove_oldest(engines: &[&Arc<Engine>], blocks: &[Arc<BlockMeta>]) -> R
 
 /// Reduces a block to its pinned rows, and returns the bytes that this frees.
 async fn free_unpinned(engine: &Engine, meta: &Arc<BlockMeta>, pinned: PinnedRows) -> u64 {
-    let (tenant, block) = (&meta.tenant, &meta.name);
+    let tenant = &meta.tenant;
+    let block = &meta.name;
     match engine.trim(meta, RowRetention::all(meta), pinned, CompactionMode::Forced).await {
         Ok(None) => 0,
         Ok(Some(remaining_bytes)) => {
@@ -161,7 +168,8 @@ impl Engine {
         if !self.division.takes_part(self.signal) {
             return Ok(());
         }
-        let (now_ns, leads) = (self.clock.confirmed_ns(), self.division.leads(self.signal));
+        let now_ns = self.clock.confirmed_ns();
+        let leads = self.division.leads(self.signal);
         let deleted = if leads { self.delete_removed_after(now_ns, DELETE_DELAY).await } else { Ok(0) };
         if self.has_retention() {
             self.retain(now_ns).await?;
@@ -179,7 +187,8 @@ impl Engine {
         if removed.is_empty() {
             return Ok(());
         }
-        let (change, mut deleted) = (Change { removed, ..Change::default() }, 0);
+        let change = Change { removed, ..Change::default() };
+        let mut deleted = 0;
         while let Err(error) = self.catalogue.commit(&change).await {
             let is_full = error.reason() == Some(ErrorReason::DiskFull) || bucket::is_full_bucket(&error);
             if !is_full || deleted == change.removed.len() {

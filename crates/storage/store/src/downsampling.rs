@@ -123,7 +123,8 @@ impl Engine {
             if !self.signal.has_floats() {
                 return Ok(0);
             }
-            let (mut round, mut rewritten) = (self.round("downsampling", mode.scope(), Vec::new()), 0);
+            let mut round = self.round("downsampling", mode.scope(), Vec::new());
+            let mut rewritten = 0;
             let mut due = Vec::new();
             for blocks in self.own_blocks(mode.scope()).await?.chunk_by(|one, next| one.tenant == next.tenant)
             {
@@ -164,7 +165,8 @@ impl Engine {
         mode: CompactionMode,
     ) -> usize {
         let Some(mut pinned) = self.pinned_rows(tenant, now_ns).await else { return 0 };
-        let (mut declared, mut rewritten) = (None, 0);
+        let mut declared = None;
+        let mut rewritten = 0;
         // A compaction can produce several blocks, which join the queue, so this bound is needed to make sure
         // that the round ends.
         let mut merges_left = self.catalogue.state().block_count();
@@ -276,7 +278,8 @@ impl Engine {
         }
         let block = self.block_cache.get(meta, &ScanStats::default(), &RoundTrips::default()).await?;
         let open = async || {
-            let (block, budget) = (block.clone(), self.compaction_memory.clone());
+            let block = block.clone();
+            let budget = self.compaction_memory.clone();
             let open = move || {
                 BlockCursor::new(block.clone(), &(0..block.meta().streams).collect::<Vec<_>>(), &budget)
             };

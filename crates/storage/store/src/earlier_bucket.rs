@@ -62,8 +62,10 @@ impl Engine {
     }
 
     async fn compare_with_copy(&self, folder: &Path) -> Result<()> {
-        let (root, log) = (crate::folder_bucket(folder)?, format!("catalogue/{}", self.signal.name()));
-        let (objects, outlines) = (root.list("").await?, format!("{log}/outlines/"));
+        let root = crate::folder_bucket(folder)?;
+        let log = format!("catalogue/{}", self.signal.name());
+        let objects = root.list("").await?;
+        let outlines = format!("{log}/outlines/");
         // The names in the copy begin with the prefix that its bucket had.
         let Some((prefix, _)) = objects.iter().find_map(|object| object.name.rsplit_once(&outlines)) else {
             return Ok(());
@@ -83,7 +85,8 @@ impl Engine {
 
     /// The blocks of the `earlier` catalogue whose rows are not in this bucket, and are not on their way there.
     async fn blocks_left_in(&self, earlier: &State) -> Result<Vec<BlockMeta>> {
-        let (checkpoints, current) = (earlier.checkpoints(), self.catalogue.state());
+        let checkpoints = earlier.checkpoints();
+        let current = self.catalogue.state();
         if !checkpoints.is_empty() && checkpoints.iter().all(|checkpoint| current.has_reached(checkpoint)) {
             // The catalogue itself was copied, and has every flush.
             return Ok(Vec::new());

@@ -353,7 +353,8 @@ impl Engine {
         F: Future<Output = Result<T>>,
     {
         let mut phase = self.phase();
-        let (mut wait, mut failure) = (RETRY_MIN, None);
+        let mut wait = RETRY_MIN;
+        let mut failure = None;
         for attempt in 1u64.. {
             match step().await {
                 Ok(done) => {

@@ -228,7 +228,8 @@ impl Engine {
         };
         self.metrics.duplicates.add(duplicates as f64);
         self.metrics.flushed(reason.name()).add(head.run_count() as f64);
-        let (rows, blocks) = (change.added.iter().map(|meta| meta.rows).sum::<u64>(), change.added.len());
+        let rows = change.added.iter().map(|meta| meta.rows).sum::<u64>();
+        let blocks = change.added.len();
         let signal = self.signal.name();
         tracing::info!(
             tenant = %name, signal, reason = reason.name(), rows, blocks,
@@ -261,14 +262,17 @@ impl Engine {
             let mut pacer = self.start_pacing(tenant, head);
             let received = head.log_extent().received_ns.unwrap_or_default();
             let limit_bytes = self.config.tuning.block_bytes.0;
-            let (name, signal, frozen) = (tenant.clone(), self.signal, head.clone());
+            let name = tenant.clone();
+            let signal = self.signal;
+            let frozen = head.clone();
             let options = self.block_options();
             let new =
                 move || HeadEncoder::new(name, signal, frozen, received.0..=received.1, limit_bytes, options);
             let mut encoder = self.pool.run(new).await?;
             let frozen = head.clone();
             let late = self.pool.run(move || frozen.late_rows(LATE_ENTRIES_MAX)).await?;
-            let (mut metas, raw_bytes) = (Vec::new(), self.bytes_with_keys(head).await?);
+            let mut metas = Vec::new();
+            let raw_bytes = self.bytes_with_keys(head).await?;
             encoder.next_keys = self.key_collector(raw_bytes, &metas);
             loop {
                 let (mut next, step) = self.pool.run(move || encoder.step()).await?;

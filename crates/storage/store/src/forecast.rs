@@ -112,7 +112,8 @@ impl RetentionGroup {
                 *bytes += meta.size_bytes;
             }
         }
-        let (daily_bytes, kept_days) = (self.daily_intake(times), self.longest_ns() as f64 / DAY_NS as f64);
+        let daily_bytes = self.daily_intake(times);
+        let kept_days = self.longest_ns() as f64 / DAY_NS as f64;
         let mut expired_bytes = 0;
         let added = expiring_bytes.iter().enumerate().map(|(day, bytes)| {
             expired_bytes += bytes;
@@ -137,7 +138,8 @@ impl RetentionGroup {
         let first_ns = times.now_ns.saturating_sub(history_ns.min(self.longest_ns()));
         let of_last =
             |days: i64| steady_daily_bytes(&live, first_ns.max(end_ns.saturating_sub(days * DAY_NS))..end_ns);
-        let (week, day) = (of_last(7), of_last(1));
+        let week = of_last(7);
+        let day = of_last(1);
         if day > SURGE_RATIO * week { day } else { week }
     }
 }
@@ -152,7 +154,8 @@ fn steady_daily_bytes(blocks: &[&BlockMeta], range: Range<i64>) -> f64 {
     let window_ns = length_ns / WINDOWS as i64;
     let mut windows = [0.0; WINDOWS];
     for meta in blocks.iter().filter(|meta| meta.received_max_ns >= range.start) {
-        let (from_ns, to_ns) = (meta.received_min_ns, meta.received_max_ns.saturating_add(1));
+        let from_ns = meta.received_min_ns;
+        let to_ns = meta.received_max_ns.saturating_add(1);
         let bytes_per_ns = meta.size_bytes as f64 / to_ns.saturating_sub(from_ns).max(1) as f64;
         for (number, bytes) in (0..).zip(&mut windows) {
             let start_ns = range.start + number * window_ns;
@@ -192,7 +195,8 @@ pub fn bytes_in_a_year(
     size_max: u64,
     (now_ns, unflushed_ns): (i64, i64),
 ) -> Option<u64> {
-    let (groups, times) = (groups(state, rules), Times { now_ns, confirmed_ns: now_ns, unflushed_ns });
+    let groups = groups(state, rules);
+    let times = Times { now_ns, confirmed_ns: now_ns, unflushed_ns };
     let has_intake = groups.iter().any(|group| group.daily_intake(times) > 0.0);
     let added_bytes = Growth::of_signal(&groups, size_max, times).0[HORIZON_DAYS];
     has_intake.then(|| (size_bytes(&groups) as f64 + added_bytes).max(0.0) as u64)
@@ -215,7 +219,8 @@ impl Engine {
             unflushed_ns: self.config.ingester.max_chunk_age.ns(),
         };
         let size_max = (self.size_limits)().block_bytes[self.signal];
-        let (block_bytes, mut growth) = (size_bytes(&groups), Growth::default());
+        let block_bytes = size_bytes(&groups);
+        let mut growth = Growth::default();
         let index_share = self.key_indexes.loaded_bytes() as f64 / block_bytes.max(1) as f64;
         growth.add(&Growth::of_signal(&groups, size_max, times), 1.0 + index_share);
         Some((block_bytes, growth))

@@ -189,7 +189,8 @@ impl Head {
     /// Inserts the rows of `batch`, whose record is at `position`.
     pub fn insert(&self, batch: &Batch, position: Position) -> InsertStats {
         let mut inserted = InsertStats::default();
-        let (mut before_bytes, mut after_bytes) = (0, 0);
+        let mut before_bytes = 0;
+        let mut after_bytes = 0;
         let mut streams = batch.streams();
         let mut window = Vec::with_capacity(shard_order::STREAMS_MAX.min(batch.stream_count()));
         let mut sets = Vec::new();

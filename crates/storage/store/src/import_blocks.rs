@@ -30,7 +30,8 @@ pub fn import_blocks<'a>(
     Box::pin(async move {
         let tables = ByteBudget::new("block index", TABLE_BYTES_MAX);
         let rows = ByteBudget::new("unpacked block", DECODED_BYTES_MAX);
-        let (mut tables, mut rows) = (tables.lease(0)?, rows.lease(0)?);
+        let mut tables = tables.lease(0)?;
+        let mut rows = rows.lease(0)?;
         let mut metas = Vec::new();
         for bytes in blocks {
             let block = open(bytes)?;

@@ -153,7 +153,9 @@ fn page_of(block: &Block, at: u32) -> Option<InspectedPage> {
     let page = block.page(at)?;
     let mut runs = block.runs_of_page(at).peekable();
     runs.peek()?;
-    let (mut min_ns, mut max_ns, mut raw_bytes) = (i64::MAX, i64::MIN, 0u64);
+    let mut min_ns = i64::MAX;
+    let mut max_ns = i64::MIN;
+    let mut raw_bytes = 0u64;
     for run in runs {
         min_ns = min_ns.min(run.min_ns);
         max_ns = max_ns.max(run.max_ns);

@@ -99,7 +99,8 @@ impl Engine {
     /// background. The call waits for that only if the listing is older than `valid_ns`, because its parts
     /// may have been deleted by then. `None` if there is no valid listing.
     async fn recent_listing(self: &Arc<Self>, tenant: &Tenant) -> Option<IndexSet> {
-        let (slot, now_ns) = (self.key_indexes.of(tenant), self.clock.now_ns());
+        let slot = self.key_indexes.of(tenant);
+        let now_ns = self.clock.now_ns();
         // The only server of a bucket makes all changes itself.
         let (refresh_ns, valid_ns) = match self.bucket.other_servers() {
             OtherServers::None => (QUIET_NS, 2 * QUIET_NS),
@@ -113,7 +114,8 @@ impl Engine {
         if younger_than(refresh_ns).is_none()
             && let Ok(turn) = slot.refreshing.clone().try_lock_owned()
         {
-            let (engine, tenant) = (self.clone(), tenant.clone());
+            let engine = self.clone();
+            let tenant = tenant.clone();
             base::task::spawn_job("key_index_listing", async move {
                 if let Err(error) =
                     engine.bucket.unless_away(Box::pin(engine.list_key_indexes(&tenant))).await

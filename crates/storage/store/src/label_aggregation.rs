@@ -125,7 +125,8 @@ impl Engine {
             };
             let tenants: Vec<Tenant> = self.catalogue.state().tenants().filter(has_rules).cloned().collect();
             finished.retain(|tenant, _| tenants.contains(tenant));
-            let (began, mut replaced) = (Instant::now(), 0);
+            let began = Instant::now();
+            let mut replaced = 0;
             for tenant in &tenants {
                 let Some(conditions) = self.aggregation_conditions(tenant, now_ns).await else { continue };
                 let Some(blocks) = self.blocks_to_aggregate(tenant, TimeRange::ALL).await else { continue };
@@ -209,7 +210,8 @@ impl Engine {
         mode: CompactionMode,
         plan_bytes: u64,
     ) -> Result<usize> {
-        let (mut shards, mut replaced) = (vec![(0, 1)], 0);
+        let mut shards = vec![(0, 1)];
+        let mut replaced = 0;
         while let Some(shard @ (number, count)) = shards.pop() {
             // Held during compaction as well, so that only one store at a time needs the memory for it.
             let _turn = self.unmergeable_blocks.lock().await;
@@ -218,7 +220,8 @@ impl Engine {
             let longest_ns = state.blocks(tenant, day.range()).iter().filter_map(interval_ns).max();
             let range = day.read_range(longest_ns.unwrap_or(0));
             let searched = range.hull(day.search_range());
-            let (blocks, conditions) = (state.blocks(tenant, searched), conditions.clone());
+            let blocks = state.blocks(tenant, searched);
+            let conditions = conditions.clone();
             let job = Arc::new(Job { tenant: tenant.clone(), day, conditions, shard, range, blocks, mode });
             match self.aggregate_shard(&job, now_ns, plan_bytes).await {
                 // The shard needs too much memory, so split it in two: `(0, 1)` becomes `(0, 2)` and `(1,
@@ -233,7 +236,8 @@ impl Engine {
     }
 
     async fn aggregate_shard(&self, job: &Arc<Job>, now_ns: i64, plan_bytes: u64) -> Result<usize> {
-        let (tenant, day) = (&job.tenant, model::time::rfc3339(job.day.start_ns()));
+        let tenant = &job.tenant;
+        let day = model::time::rfc3339(job.day.start_ns());
         let plan = other_sums::skip_members(self, job, plan::plan(self, job, plan_bytes).await?).await?;
         let output = write::write(self, job, plan).await?;
         if output.replaced > 0 {

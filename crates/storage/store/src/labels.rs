@@ -23,12 +23,15 @@ const PARALLEL_BLOCKS: usize = 16;
 /// [`base::ErrorKind::Unavailable`] when the store is not ready or a block cannot be read.
 pub async fn label_texts(engine: &Arc<Engine>, query: StreamQuery, part: LabelPart) -> Result<Vec<String>> {
     engine.check_ready()?;
-    let (query, part) = (Arc::new(query), Arc::new(part));
+    let query = Arc::new(query);
+    let part = Arc::new(part);
     let texts: Arc<Mutex<TextSet>> = Arc::default();
     let mut heads = engine.own_heads(&query.tenant);
     heads.retain(|head| !head.add_few_label_texts(&query, &part, &mut texts.lock()));
     if !heads.is_empty() {
-        let (query, part, texts) = (query.clone(), part.clone(), texts.clone());
+        let query = query.clone();
+        let part = part.clone();
+        let texts = texts.clone();
         let read =
             move || heads.iter().for_each(|head| head.add_label_texts(&query, &part, &mut texts.lock()));
         engine.pool.run(read).await?;
@@ -45,7 +48,9 @@ pub async fn label_texts(engine: &Arc<Engine>, query: StreamQuery, part: LabelPa
         }
     };
     let blocks = futures_util::stream::iter(metas).map(|meta| {
-        let (query, part, texts) = (query.clone(), part.clone(), texts.clone());
+        let query = query.clone();
+        let part = part.clone();
+        let texts = texts.clone();
         async move {
             let completeness = query.completeness.clone();
             let Err(error) = add_block_texts(engine, &meta, query, part, texts).await else { return Ok(()) };
@@ -73,7 +78,8 @@ async fn add_block_texts(
     let counts_in_whole = query.matchers.is_empty() && near(query.range).covers(meta.min_ns, meta.max_ns);
     let is_short = counts_in_whole && count <= QUICK_TEXTS;
     let read = move || -> Result<()> {
-        let (index, mut texts) = (block.index(), texts.lock());
+        let index = block.index();
+        let mut texts = texts.lock();
         let mut add = |text: &str| texts.add(text);
         if counts_in_whole {
             match &*part {

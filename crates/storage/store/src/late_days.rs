@@ -42,13 +42,15 @@ impl Engine {
             let ends_ns = [meta.min_ns, meta.max_ns].into_iter();
             return Ok(ends_ns.filter(|ts_ns| range.contains(*ts_ns)).map(day).collect());
         }
-        let (stats, round_trips) = (ScanStats::default(), RoundTrips::default());
-        let (block, budget) =
-            (self.block_cache.get(meta, &stats, &round_trips).await?, self.compaction_memory.clone());
+        let stats = ScanStats::default();
+        let round_trips = RoundTrips::default();
+        let block = self.block_cache.get(meta, &stats, &round_trips).await?;
+        let budget = self.compaction_memory.clone();
         // Held during compaction as well, so that only one store at a time needs the memory for it.
         let _turn = self.unmergeable_blocks.lock().await;
         let open = move || BlockCursor::new(block.clone(), &block.matching_streams(&[], range)?, &budget);
-        let (mut cursor, mut days) = (self.pool.run(open).await??, BTreeSet::new());
+        let mut cursor = self.pool.run(open).await??;
+        let mut days = BTreeSet::new();
         loop {
             let read = move |_: &Stream, rows: RowColumns| {
                 BTreeSet::from_iter(rows.ts_ns.into_iter().filter(|ts_ns| range.contains(*ts_ns)).map(day))

@@ -33,8 +33,8 @@ impl LateRows {
     pub(crate) fn among(times_ns: impl Iterator<Item = i64>, arrived_ns: i64) -> Vec<Self> {
         let mut ranges: Vec<Self> = Vec::new();
         for ts_ns in times_ns.filter(|ts_ns| arrived_ns.saturating_sub(*ts_ns) >= LATE_NS_MIN) {
-            let (row, is_full) =
-                (Self { arrived_ns, min_ns: ts_ns, max_ns: ts_ns }, ranges.len() >= BATCH_RANGES_MAX);
+            let row = Self { arrived_ns, min_ns: ts_ns, max_ns: ts_ns };
+            let is_full = ranges.len() >= BATCH_RANGES_MAX;
             match ranges.iter_mut().min_by_key(|range| range.gap_ns(&row)) {
                 Some(nearest) if is_full || nearest.gap_ns(&row) <= GAP_NS_MAX => nearest.include(&row),
                 _ => ranges.push(row),
@@ -45,7 +45,8 @@ impl LateRows {
 
     /// The part that lies in `times_ns`.
     pub(crate) fn within(&self, times_ns: &RangeInclusive<i64>) -> Option<Self> {
-        let (min_ns, max_ns) = (self.min_ns.max(*times_ns.start()), self.max_ns.min(*times_ns.end()));
+        let min_ns = self.min_ns.max(*times_ns.start());
+        let max_ns = self.max_ns.min(*times_ns.end());
         (min_ns <= max_ns).then_some(Self { min_ns, max_ns, ..*self })
     }
 

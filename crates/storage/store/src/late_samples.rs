@@ -131,13 +131,14 @@ impl Substitutes {
         late: &[BatchStream<'_>],
     ) -> Result<()> {
         let series: HashSet<u64> = late.iter().map(BatchStream::fingerprint).collect();
-        let (matchers, mut lease) = (series_and_sums(late)?, all.budget.lease(0)?);
+        let matchers = series_and_sums(late)?;
+        let mut lease = all.budget.lease(0)?;
         let mut runs = select::select(engine.clone(), Selection { matchers, ..all }, Deletions::default());
         let mut stored = HashMap::<u64, (Vec<Segment>, Vec<i64>)>::new();
         while let Some(run) = runs.try_next().await? {
             if series.contains(&run.stream.fingerprint) {
-                let ((segments, times_ns), rows) =
-                    (stored.entry(run.stream.fingerprint).or_default(), run.rows.into_plain());
+                let (segments, times_ns) = stored.entry(run.stream.fingerprint).or_default();
+                let rows = run.rows.into_plain();
                 lease.grow((rows.len() * size_of::<(Segment, i64)>()) as u64)?;
                 segments.extend(rows.rows().filter_map(|row| Segment::of_row(&row)));
                 times_ns.extend(aggregation::sample_times_ns(&rows));
@@ -243,7 +244,8 @@ fn times_ns<'b>(stream: &BatchStream<'b>) -> impl Iterator<Item = i64> + use<'b>
 
 /// The times of the oldest and of the newest row.
 fn extent_ns(batch: &Batch) -> (i64, i64) {
-    let (mut min_ns, mut max_ns) = (i64::MAX, i64::MIN);
+    let mut min_ns = i64::MAX;
+    let mut max_ns = i64::MIN;
     let mut include = |ts_ns: i64| (min_ns, max_ns) = (min_ns.min(ts_ns), max_ns.max(ts_ns));
     for stream in batch.streams() {
         match stream.only_float() {

@@ -227,7 +227,8 @@ impl TenantIndexes {
     /// Replaces the listing by the manifests and the newest coverage among the objects `names`. Manifests
     /// that were read already stay in memory.
     pub fn set_listing(&self, mut names: Vec<String>, now_ns: i64) -> IndexSet {
-        let (mut listed, mut coverage) = (self.listed.lock(), self.coverage.lock());
+        let mut listed = self.listed.lock();
+        let mut coverage = self.coverage.lock();
         let newest = names.iter().filter(|name| name.ends_with(".coverage")).max();
         if newest != coverage.as_ref().map(|known| &known.name) {
             *coverage =

@@ -91,7 +91,8 @@ impl CopyLog {
     /// [`base::ErrorKind::Unavailable`] when the directory cannot be used.
     pub async fn get_or_open(&self) -> Result<&OpenCopyLog> {
         let open = || async {
-            let (dir, options) = (self.dir.clone(), self.options.clone());
+            let dir = self.dir.clone();
+            let options = self.options.clone();
             let opened =
                 base::task::spawn_blocking_job("copies_read", move || OpenCopyLog::open(&dir, options)).await;
             opened.map_err(|e| Error::bug("opening the log of copies panicked").with_source(e))?
@@ -127,7 +128,9 @@ impl OpenCopyLog {
             name = writer_name::replace(dir);
         }
         let (loaded, loading) = Default::default();
-        let (index, gate, budget) = (Mutex::new(index), RwLock::default(), HeadBudget::new(u64::MAX));
+        let index = Mutex::new(index);
+        let gate = RwLock::default();
+        let budget = HeadBudget::new(u64::MAX);
         let erase_before = AtomicU64::new(0);
         Ok(Self {
             name: name.into(),
@@ -224,7 +227,9 @@ impl OpenCopyLog {
         // is inserted on arrival.
         let new: HashMap<LogName, Arc<LoadedLog>> = logs.iter().map(|log| (*log, Arc::default())).collect();
         self.loaded.lock().extend(new.iter().map(|(log, loaded)| (*log, loaded.clone())));
-        let (replay, state, budget) = (self.read().await?, catalogue.state(), self.budget.clone());
+        let replay = self.read().await?;
+        let state = catalogue.state();
+        let budget = self.budget.clone();
         let read = move || -> Result<()> {
             for record in replay {
                 let Ok(copy) = LogCopy::decode(record?.payload) else { continue };
@@ -301,9 +306,11 @@ impl OpenCopyLog {
     /// [`base::ErrorKind::Unavailable`] when the disk cannot be read.
     pub fn count_again<'a>(&'a self, log: LogName, state: &'a State) -> BoxFuture<'a, Result<()>> {
         Box::pin(async move {
-            let (replay, state) = (self.read().await?, state.clone());
+            let replay = self.read().await?;
+            let state = state.clone();
             let count = move || -> Result<(Index, u64)> {
-                let (mut needed, mut last) = (Index::default(), 0);
+                let mut needed = Index::default();
+                let mut last = 0;
                 for record in replay {
                     let record = record?;
                     last = last.max(record.position.segment);

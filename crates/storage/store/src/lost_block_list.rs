@@ -91,7 +91,8 @@ impl Findings {
         self.suspects.remove(&meta.name);
         let Some(fault) = fault else { return self.lost.remove(&meta.name).is_some() };
         if self.lost.insert(meta.name.clone(), (meta.clone(), fault)).is_none() {
-            let (from, to) = (rfc3339(meta.min_ns), rfc3339(meta.max_ns));
+            let from = rfc3339(meta.min_ns);
+            let to = rfc3339(meta.max_ns);
             let condition = if fault == Fault::Missing { "missing" } else { "damaged" };
             tracing::error!(
                 block = meta.name,

@@ -58,7 +58,8 @@ impl Engine {
             let are_listed = |state: &State| lost.iter().all(|meta| state.has(&meta.tenant, &meta.name));
             if lost.is_empty() || self.catalogue.commit_when(&change, are_listed).await? {
                 for meta in &lost {
-                    let (from, to) = (rfc3339(meta.min_ns), rfc3339(meta.max_ns));
+                    let from = rfc3339(meta.min_ns);
+                    let to = rfc3339(meta.max_ns);
                     tracing::warn!(block = meta.name, rows = meta.rows, from, to, "gave up a lost block");
                     self.block_cache.remove(&meta.name);
                 }

@@ -150,7 +150,9 @@ impl Engine {
 
     /// Implements [`model::Recent::catalogue_outline`].
     pub(crate) async fn outline_for_peer(&self, entry: u64) -> Result<Bytes> {
-        let (state, signal, now_ns) = (self.known_state(), self.signal, self.clock.now_ns());
+        let state = self.known_state();
+        let signal = self.signal;
+        let now_ns = self.clock.now_ns();
         if state.sequence < entry {
             return Err(Error::unavailable(format!("this node does not know catalogue entry {entry}")));
         }

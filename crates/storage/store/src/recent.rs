@@ -97,7 +97,8 @@ impl Engine {
     async fn streams_for_peer(&self, query: StreamQuery, source: RecentSource) -> Result<RecentStreams> {
         self.check_ready()?;
         let heads = self.recent_heads(&query.tenant, &source).await?;
-        let (logs, now_ns) = (self.logs(), self.clock.now_ns());
+        let logs = self.logs();
+        let now_ns = self.clock.now_ns();
         let read = move || heads.iter().flat_map(|head| head.answer(&query, now_ns)).collect();
         Ok(RecentStreams { logs, streams: self.pool.run(read).await? })
     }

@@ -60,7 +60,8 @@ impl Engine {
         self.metrics.replay_active.set(0.0);
         self.metrics.replay_seconds.set(began.elapsed().as_secs_f64());
         let ReplayResult { rows, skipped, records } = replayed?;
-        let (damage, total_bytes) = (replay.damage(), replay.progress().total_bytes);
+        let damage = replay.damage();
+        let total_bytes = replay.progress().total_bytes;
         if damage.places > 0 {
             tracing::error!(
                 places = damage.places,
@@ -69,15 +70,18 @@ impl Engine {
             );
         }
         if total_bytes > 0 {
-            let (signal, seconds) = (self.signal.name(), began.elapsed().as_secs_f64());
+            let signal = self.signal.name();
+            let seconds = began.elapsed().as_secs_f64();
             tracing::info!(signal, rows, skipped, total_bytes, seconds, "replayed the write-ahead log");
         }
         Ok(records)
     }
 
     fn replay_all(&self, replay: &mut Replay) -> Result<ReplayResult> {
-        let (catalogue, writer) = (self.catalogue.state(), self.catalogue.writer());
-        let (mut replayed, mut reported_bytes) = (ReplayResult::default(), 0);
+        let catalogue = self.catalogue.state();
+        let writer = self.catalogue.writer();
+        let mut replayed = ReplayResult::default();
+        let mut reported_bytes = 0;
         let mut samples = SeriesLogReader::new(self.signal);
         // If a checkpoint lies at or beyond the end of the WAL, the WAL comes from an older snapshot of the disk. It gets a new
         // name, so that this checkpoint does not cover its new records.
@@ -118,7 +122,8 @@ impl Engine {
             let progress = replay.progress();
             if progress.done_bytes - reported_bytes >= PROGRESS_STEP_BYTES || reported_bytes == 0 {
                 reported_bytes = progress.done_bytes;
-                let (done_bytes, total_bytes) = (progress.done_bytes, progress.total_bytes);
+                let done_bytes = progress.done_bytes;
+                let total_bytes = progress.total_bytes;
                 if *self.phase().borrow() == Phase::Closed {
                     return Err(Error::new(
                         base::ErrorKind::Cancelled,
@@ -228,7 +233,8 @@ impl Engine {
     /// Commits the checkpoints of the WAL under its new name. Without them the next start replays rows that
     /// are in blocks.
     async fn repeat_checkpoints(&self, old_name: &str) -> Result<()> {
-        let (state, new_name) = (self.catalogue.state(), self.catalogue.writer());
+        let state = self.catalogue.state();
+        let new_name = self.catalogue.writer();
         // A checkpoint at or beyond the end of the WAL would wrongly cover future records.
         let reach = self.wal.contents_at_open().reach;
         let old = state.checkpoints_of(old_name).into_iter().flatten().filter(|(_, at)| **at < reach);
@@ -260,7 +266,8 @@ impl Engine {
         // This comes before the first flush, whose blocks would hide older ones that are missing.
         let is_compared = self.catalogue.is_read()
             && self.catalogue.unless_away(self.compare_earlier_buckets()).await.is_ok();
-        let (engine, name) = (self.clone(), self.catalogue.writer());
+        let engine = self.clone();
+        let name = self.catalogue.writer();
         let records = base::task::run_blocking(move || engine.replay(replay)).await?;
         let has_records = !records.is_empty();
         if self.is_copied {

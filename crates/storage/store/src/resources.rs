@@ -148,7 +148,8 @@ impl SharedResources {
     pub(crate) fn part_policy_of(&self, signal: Signal) -> PartPolicy {
         let limits = self.limits.clone();
         let division = self.division.clone();
-        let (for_leading, for_sharing) = (division.clone(), division.clone());
+        let for_leading = division.clone();
+        let for_sharing = division.clone();
         let is_on_disk = self.bucket.local_directory().is_some();
         let held_days = move |tenant: &Tenant| {
             // Label aggregation goes through all days of a tenant in each round.

@@ -66,7 +66,8 @@ fn beyond_size(mut blocks: Vec<Arc<BlockMeta>>, size_max: u64) -> ExpiredBlocks 
         size <= size_max
     });
     let kept = kept.count();
-    let (beyond, mut expired) = (blocks.split_off(kept), ExpiredBlocks::default());
+    let beyond = blocks.split_off(kept);
+    let mut expired = ExpiredBlocks::default();
     let expired_until_ns = beyond.first().map_or(i64::MIN, |newest| first_day_end_ns(newest));
     for meta in beyond {
         if meta.max_ns <= expired_until_ns {
@@ -150,7 +151,8 @@ impl Engine {
             if !self.has_retention() || !self.clock.has_confirmed_time() {
                 return false;
             }
-            let (now_ns, state) = (self.clock.confirmed_ns(), self.catalogue.state());
+            let now_ns = self.clock.confirmed_ns();
+            let state = self.catalogue.state();
             let size_max = (self.size_limits)().block_bytes[self.signal];
             // A partial state is safe here: the missing blocks could only make more blocks expire.
             let blocks = if size_max > 0 && state.has(&meta.tenant, &meta.name) {
@@ -171,7 +173,8 @@ impl Engine {
     /// [`base::ErrorKind::Unavailable`]. Blocks that were already removed stay removed.
     pub fn retain(&self, now_ns: i64) -> BoxFuture<'_, Result<RetentionStats>> {
         Box::pin(async move {
-            let (mut removed, mut pins) = (Vec::new(), PinReader::new(self, now_ns));
+            let mut removed = Vec::new();
+            let mut pins = PinReader::new(self, now_ns);
             for meta in
                 self.expired_blocks(now_ns, self.retention_scope(CompactionMode::Background)).await?.whole
             {
@@ -220,8 +223,10 @@ impl Engine {
     /// Returns the tombstones that this process has known for at least `age_ns`, and records when it first
     /// saw the new ones. Their timestamps are not used, because the writer's clock may have been behind.
     fn tombstones_known_for<'s>(&self, state: &'s State, age_ns: i64) -> Vec<&'s Tombstone> {
-        let (now_ns, mut seen_ns) = (self.clock.monotonic_ns(), self.tombstones_seen_ns.lock());
-        let (before, mut known) = (std::mem::take(&mut *seen_ns), Vec::new());
+        let now_ns = self.clock.monotonic_ns();
+        let mut seen_ns = self.tombstones_seen_ns.lock();
+        let before = std::mem::take(&mut *seen_ns);
+        let mut known = Vec::new();
         for tombstone in state.tombstones() {
             let key = (NameHash::of(&tombstone.name), tombstone.at_ns);
             let since_ns = before.get(&key).copied().unwrap_or(now_ns);

@@ -102,8 +102,8 @@ impl RetentionRules {
         }
         let expiry_of = |(ordinal, period): (u32, &Period)| {
             let runs = block.run_stats(ordinal, TimeRange::ALL);
-            let (first_ns, last_ns) =
-                (runs.iter().map(|run| run.min_ns).min(), runs.iter().map(|run| run.max_ns).max());
+            let first_ns = runs.iter().map(|run| run.min_ns).min();
+            let last_ns = runs.iter().map(|run| run.max_ns).max();
             [first_ns, last_ns].map(|row_ns| expiry_ns(*period, row_ns.unwrap_or(i64::MIN)))
         };
         let expiries_ns: Vec<[i64; 2]> = (0..).zip(&periods).map(expiry_of).collect();

@@ -185,14 +185,15 @@ pub async fn streams(
     let metas = match query.arrived_within_ns {
         Some(within_ns) => late_blocks::find(engine, &query, within_ns),
         None => {
-            let (wanted, stats) = (RowConditions::streams(&query.matchers), ScanStats::default());
+            let wanted = RowConditions::streams(&query.matchers);
+            let stats = ScanStats::default();
             find_blocks(engine, (&query.tenant, query.range), wanted, &stats, &query.completeness).await?
         }
     };
     let parallel_blocks = block_window::parallel_blocks(&engine.bucket, &metas, false, &query.budget);
     let blocks = futures_util::stream::iter(metas).map(|meta| {
-        let (query, deletions) =
-            (query.clone(), concerning(&deletions, (meta.received_min_ns, meta.received_max_ns)));
+        let query = query.clone();
+        let deletions = concerning(&deletions, (meta.received_min_ns, meta.received_max_ns));
         async move {
             let completeness = query.completeness.clone();
             match block_streams(engine, &meta, query).await {
@@ -238,8 +239,10 @@ async fn recent_streams(
     query: &Arc<StreamQuery>,
     deletions: &Deletions,
 ) -> Result<(Vec<StreamRuns>, Lease)> {
-    let (heads, own_query) = (engine.own_heads(&query.tenant), query.clone());
-    let (deletions, now_ns) = (deletions.clone(), engine.clock.now_ns());
+    let heads = engine.own_heads(&query.tenant);
+    let own_query = query.clone();
+    let deletions = deletions.clone();
+    let now_ns = engine.clock.now_ns();
     let stats = move || {
         let of_head = |head: &Arc<Head>| {
             let deletions = concerning(&deletions, received_in_head(head));
@@ -272,7 +275,9 @@ fn collect(
     budget: &ByteBudget,
     streams: impl Iterator<Item = Result<StreamRuns>>,
 ) -> Result<(Vec<StreamRuns>, Lease)> {
-    let (mut collected, mut lease, mut new_bytes) = (Vec::new(), budget.lease(0)?, 0);
+    let mut collected = Vec::new();
+    let mut lease = budget.lease(0)?;
+    let mut new_bytes = 0;
     for stream in streams {
         let (stream, runs) = stream?;
         new_bytes += held_bytes(&stream, &runs);

@@ -23,8 +23,8 @@ impl SizeLimits {
     /// The limits in `config`.
     pub fn of(config: &Config) -> Self {
         let block_bytes = PerSignal::from(config.compactor.retention_sizes().map(|size| size.0));
-        let (is_enabled, free_bytes) =
-            (config.compactor.retention_enabled, config.compactor.retention_free_space.0);
+        let is_enabled = config.compactor.retention_enabled;
+        let free_bytes = config.compactor.retention_free_space.0;
         Self { is_enabled, revision: 0, block_bytes, free_bytes }
     }
 }

@@ -493,7 +493,8 @@ impl Operate for Store {
     }
 
     fn separate(&self, tenant: &Tenant, until_ns: i64) -> BoxFuture<'_, Result<()>> {
-        let (engine, tenant) = (self.engine.clone(), tenant.clone());
+        let engine = self.engine.clone();
+        let tenant = tenant.clone();
         Box::pin(async move {
             engine.check_ready()?;
             let separating =
@@ -531,7 +532,8 @@ impl Operate for Store {
     fn plan_deletion(&self, deletion: Arc<dyn Deletion>) -> BoxFuture<'_, Result<PlannedDeletion<'_>>> {
         Box::pin(async move {
             let panicked = |e| Error::bug("a deletion panicked").with_source(e);
-            let (engine, counted) = (self.engine.clone(), deletion.clone());
+            let engine = self.engine.clone();
+            let counted = deletion.clone();
             engine.check_ready()?;
             let counting = base::task::spawn_job("delete_rows", async move {
                 engine.flush_and_empty_log().await?;

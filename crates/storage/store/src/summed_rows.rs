@@ -80,7 +80,8 @@ fn recorded_days(meta: &BlockMeta, range: TimeRange) -> impl Iterator<Item = Day
 }
 
 async fn blocks_with_records(engine: &Arc<Engine>, selection: &Selection) -> Result<Vec<Arc<BlockMeta>>> {
-    let (tenant, range) = (&selection.tenant, selection.range);
+    let tenant = &selection.tenant;
+    let range = selection.range;
     let last_day = Day::of(range.end_ns.saturating_sub(1));
     let searched = last_day.map_or(range, |day| range.hull(day.record_range()));
     let has_records = |meta: &Arc<BlockMeta>| recorded_days(meta, range).next().is_some();
@@ -89,8 +90,8 @@ async fn blocks_with_records(engine: &Arc<Engine>, selection: &Selection) -> Res
         return Ok(Vec::new());
     }
     // The scan reports if the list of blocks is incomplete.
-    let (wanted, unreported) =
-        (RowConditions::streams(&selection.matchers), PartialResponse::default().completeness());
+    let wanted = RowConditions::streams(&selection.matchers);
+    let unreported = PartialResponse::default().completeness();
     let mut blocks =
         find_blocks(engine, (tenant, searched), wanted, &ScanStats::default(), &unreported).await?;
     blocks.retain(has_records);
@@ -145,7 +146,9 @@ async fn find_sums(
     blocks: &[Arc<BlockMeta>],
 ) -> Result<(SumDays, Lease)> {
     let of_block = |at: usize| async move {
-        let (meta, matchers, range) = (&blocks[at], selection.matchers.clone(), selection.range);
+        let meta = &blocks[at];
+        let matchers = selection.matchers.clone();
+        let range = selection.range;
         let found = async {
             let block = engine.block_cache.get(meta, &selection.stats, &RoundTrips::default()).await?;
             engine.pool.run(move || possible_sums(&block, &matchers, range)).await?
@@ -158,7 +161,8 @@ async fn find_sums(
         }
     };
     let mut found = stream::iter(0..blocks.len()).map(of_block).buffer_unordered(PARALLEL_BLOCKS);
-    let (mut sums, mut lease) = (SumDays::new(), selection.budget.lease(0)?);
+    let mut sums = SumDays::new();
+    let mut lease = selection.budget.lease(0)?;
     while let Some(in_block) = found.try_next().await? {
         let mut bytes = 2 * size_of::<Day>() * in_block.len();
         for (labels, day) in in_block {

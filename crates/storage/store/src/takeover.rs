@@ -58,9 +58,11 @@ impl Engine {
         Box::pin(async move {
             let Some(copies) = self.copies.get() else { return Ok(()) };
             self.catalogue.refresh().await?;
-            let (mut replay, mut has_damage) = (copies.read().await?, false);
+            let mut replay = copies.read().await?;
+            let mut has_damage = false;
             loop {
-                let (state, budget) = (self.catalogue.state(), copies.budget.clone());
+                let state = self.catalogue.state();
+                let budget = copies.budget.clone();
                 let dir = copies.damaged_dir.clone();
                 let read =
                     move || Part::read(&mut replay, log, &state, &budget, &dir).map(|part| (part, replay));
@@ -91,7 +93,8 @@ impl Engine {
             let rows: u64 = added.iter().map(|meta| meta.rows).sum();
             let change = Change { added, taken: taken.clone(), ..Change::default() };
             if self.catalogue.commit_when(&change, |_| true).await? {
-                let (blocks, signal) = (change.added.len(), self.signal.name());
+                let blocks = change.added.len();
+                let signal = self.signal.name();
                 tracing::info!(%log, signal, rows, blocks, "flushed the data of a removed node to blocks");
                 return Ok(());
             }
@@ -110,7 +113,8 @@ impl Part {
         budget: &HeadBudget,
         damaged_dir: &Path,
     ) -> Result<Self> {
-        let (mut part, part_bytes) = (Self::default(), PART_BYTES_MAX.min(budget.limit_bytes() / 2));
+        let mut part = Self::default();
+        let part_bytes = PART_BYTES_MAX.min(budget.limit_bytes() / 2);
         for record in replay.by_ref() {
             let Ok(copy) = LogCopy::decode(record?.payload) else { continue };
             if copy.log != log {

@@ -118,7 +118,8 @@ impl AlertEraser {
 
 /// The parts of `text` between the occurrences of `word`.
 fn split_at_word<'a>(text: &'a str, word: &str) -> Vec<&'a str> {
-    let (mut parts, mut part_start) = (Vec::new(), 0);
+    let mut parts = Vec::new();
+    let mut part_start = 0;
     for start in word_starts(text, word) {
         parts.push(text.get(part_start..start).unwrap_or_default());
         part_start = start + word.len();
@@ -132,7 +133,8 @@ fn split_at_word<'a>(text: &'a str, word: &str) -> Vec<&'a str> {
 pub fn word_starts<'a>(text: &'a str, word: &'a str) -> impl Iterator<Item = usize> + 'a {
     let is_digit = |character: char| character.is_ascii_digit();
     let is_whole = move |start: &usize| {
-        let (before, after) = (text.split_at(*start).0, text.split_at(start + word.len()).1);
+        let before = text.split_at(*start).0;
+        let after = text.split_at(start + word.len()).1;
         // A dot between digits continues a number: `0.7` is not a whole word in `10.0.0.7`.
         let goes_back = word.starts_with(is_digit)
             && before.strip_suffix('.').is_some_and(|rest| rest.ends_with(is_digit));

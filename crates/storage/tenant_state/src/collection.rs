@@ -323,7 +323,8 @@ impl Collection {
                 None => Records::of(&all()?),
             };
             let records = self.records.insert(records);
-            let (bytes_before, bytes) = (records.bytes(), records.bytes_after(changes));
+            let bytes_before = records.bytes();
+            let bytes = records.bytes_after(changes);
             if bytes > bytes_before {
                 documents::check_size(&self.name, bytes)?;
             }

@@ -228,7 +228,8 @@ impl Documents {
     /// Creates the object of `version`. Returns false if it exists already.
     pub(crate) async fn create(&self, name: &str, version: u64, object: Bytes) -> Result<bool> {
         // The write runs in its own task, so that a cancelled caller cannot leave behind a version that was never announced.
-        let (documents, name) = (self.clone(), name.to_owned());
+        let documents = self.clone();
+        let name = name.to_owned();
         let write = async move { documents.create_and_announce(&name, version, object).await };
         let written = base::task::spawn_job("document_write", write).await;
         written.map_err(|error| Error::bug("the write of a document has failed").with_source(error))?

@@ -119,7 +119,8 @@ impl KnownErasures {
     /// Returns the requests that this node has learned of since `reading` began on it. They may have been
     /// created in any order.
     pub fn learned_since(&self, owner: &Tenant, reading: &Reading) -> Erasures {
-        let (state, mut found) = (self.0.lock(), Vec::new());
+        let state = self.0.lock();
+        let mut found = Vec::new();
         for known in state.of(owner, &reading.other_tenants) {
             let later = known.iter().rev().take_while(|(learned_ns, _)| *learned_ns >= reading.time_ns);
             found.extend(later.map(|(_, erasure)| erasure.clone()));

@@ -19,7 +19,8 @@ impl Documents {
     /// Errors of the bucket. Calling it again continues the work.
     pub fn empty_all_kinds<'a>(&'a self, tenant: &'a Tenant) -> BoxFuture<'a, Result<u64>> {
         Box::pin(async move {
-            let (mut folders, mut count) = (BTreeSet::new(), 0);
+            let mut folders = BTreeSet::new();
+            let mut count = 0;
             for kind in StateKind::ALL {
                 let OnRemoval::Emptied(empty_content) = kind.declaration().on_removal else { continue };
                 if !folders.insert(kind.folder()) {

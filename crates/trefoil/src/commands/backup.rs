@@ -162,7 +162,8 @@ async fn list(destination: &Destination, tenant: Option<&Tenant>) -> Result<()> 
             status.push_str(", may count aggregated or sampled data twice");
         }
         let tenant = state.tenant.map_or_else(|| "(all)".to_owned(), |tenant| tenant.to_string());
-        let (blocks, size) = (grouped(state.blocks), bytes_text(state.bytes));
+        let blocks = grouped(state.blocks);
+        let size = bytes_text(state.bytes);
         vec![state.id.to_string(), time_text(state.created_ns), tenant, blocks, size, status]
     };
     let rows = backup::list_states(destination, tenant).await?.into_iter().map(row).collect();
@@ -173,7 +174,8 @@ async fn list(destination: &Destination, tenant: Option<&Tenant>) -> Result<()> 
 async fn prune(destination: &Destination, keep: Keep) -> Result<()> {
     let PruneOutcome { states, kept_complete, kept_in_use, blocks, bytes } =
         backup::prune(destination, keep).await?;
-    let (states, blocks) = (count_text(states.len() as u64, "state"), count_text(blocks, "block"));
+    let states = count_text(states.len() as u64, "state");
+    let blocks = count_text(blocks, "block");
     println!("removed {states} and {blocks} ({}) from {destination}", bytes_text(bytes));
     if let Some(id) = kept_complete {
         println!("kept state {id}, because the newer ones are incomplete");
@@ -196,7 +198,8 @@ pub(super) fn progress_bars() -> impl FnMut(Signal, u64, u64) + Send {
 
 pub(super) fn summary(stats: CopyStats, documents: u64) -> String {
     let CopyStats { blocks, bytes, present } = stats;
-    let (blocks, bytes) = (count_text(blocks, "block"), bytes_text(bytes));
+    let blocks = count_text(blocks, "block");
+    let bytes = bytes_text(bytes);
     format!(
         "copied {blocks} ({bytes}), {present} were there already, and {}",
         count_text(documents, "document")

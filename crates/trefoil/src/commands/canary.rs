@@ -63,7 +63,9 @@ pub async fn run(options: CanaryOptions) -> Result<()> {
     // Each run has a stream of its own.
     let name = format!("{}-{}", std::process::id(), base::Clock::System.now_ns() / SECOND_NS);
     let labels = Labels::from_pairs([("job", "trefoil-canary"), ("name", name.as_str())]);
-    let (mut written, mut failed_pushes, mut last_failure) = (BTreeMap::new(), 0u64, None);
+    let mut written = BTreeMap::new();
+    let mut failed_pushes = 0u64;
+    let mut last_failure = None;
     let started = Instant::now();
     let mut last_check = Instant::now();
     while started.elapsed() < duration {
@@ -128,7 +130,8 @@ async fn check(client: &Client, labels: &Labels, written: &BTreeMap<i64, String>
     let end_ns = base::Clock::System.now_ns() - SETTLE_TIME.as_nanos() as i64;
     let expected: BTreeMap<&i64, &String> = written.range(..end_ns).collect();
     let Some((&&first_ns, _)) = expected.first_key_value() else { return Ok(Report::default()) };
-    let (mut start_ns, mut lines) = (first_ns, Vec::new());
+    let mut start_ns = first_ns;
+    let mut lines = Vec::new();
     loop {
         let params = [
             ("query", labels.to_string()),

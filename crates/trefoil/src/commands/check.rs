@@ -43,8 +43,8 @@ pub async fn run(options: &CheckOptions) -> Result<()> {
         return check_agent(options, collector).await;
     }
     let file = migrate::read_yaml(&options.file, options.expand_env)?;
-    let (kind, path) =
-        (product.map_or_else(|| FileKind::of(&file), FileKind::Server), options.file.display());
+    let kind = product.map_or_else(|| FileKind::of(&file), FileKind::Server);
+    let path = options.file.display();
     match kind {
         FileKind::Server(_) | FileKind::Runtime if options.translate => {
             bail!(

@@ -68,7 +68,9 @@ pub async fn run(command: ClusterCommand) -> Result<()> {
 async fn status(options: ClusterStatusOptions) -> Result<()> {
     let client = Client::new(&options.connection)?;
     let timeout = parse_duration("--timeout", &options.timeout)?.duration();
-    let (started, mut shown, mut healthy_since) = (Instant::now(), Vec::new(), None);
+    let started = Instant::now();
+    let mut shown = Vec::new();
+    let mut healthy_since = None;
     loop {
         let left = timeout.saturating_sub(started.elapsed());
         let wait_s = if options.wait { WAIT_S.min(left.as_secs()) } else { 0 };

@@ -31,7 +31,8 @@ pub fn run(options: &ComposeOptions) -> Result<()> {
     if migration.notes.refusals.is_empty() {
         migration.notes.refusals = start_errors(&migration.local);
     }
-    let (notes, colors) = (&migration.notes, Colors::stdout());
+    let notes = &migration.notes;
+    let colors = Colors::stdout();
     if !notes.refusals.is_empty() {
         print_list(&colors.error("Refused:"), &notes.refusals);
         print_list(&colors.warning("Also needs attention:"), &notes.attention);

@@ -70,10 +70,12 @@ impl LineColumns {
         if lines.is_empty() {
             return Vec::new();
         }
-        let (mut rows, has_labels) = (Vec::new(), self.has_labels);
+        let mut rows = Vec::new();
+        let has_labels = self.has_labels;
         let columns = self.labels.get_or_insert_with(|| {
             let columns = LabelColumns::of(lines.iter().filter(|_| has_labels).map(|line| &line.labels));
-            let ([time, line, others], titles) = (Self::OWN_TITLES, columns.titles(&Self::OWN_TITLES));
+            let [time, line, others] = Self::OWN_TITLES;
+            let titles = columns.titles(&Self::OWN_TITLES);
             let titles = titles.iter().map(String::as_str).chain(has_labels.then_some(others));
             rows.push(row([time, line].into_iter().chain(titles)));
             columns

@@ -67,7 +67,9 @@ fn time(ms: &Value) -> Option<String> {
 
 /// The answer of the server as paragraphs.
 fn report(answer: &Value, colors: Colors) -> String {
-    let (findings, mut paragraphs, mut rank) = (items(&answer["findings"]), Vec::new(), 0);
+    let findings = items(&answer["findings"]);
+    let mut paragraphs = Vec::new();
+    let mut rank = 0;
     if findings.is_empty() {
         paragraphs.push(match items(&answer["services"]).len() {
             0 => "No findings, and no service has data. Check the range, the tenant and the filters."

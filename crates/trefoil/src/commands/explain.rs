@@ -82,7 +82,8 @@ impl Report {
     fn add_leaf(&mut self, leaf: &Value, number: usize) {
         let heading = self.colors.bold(&format!("leaf {number}"));
         self.line(&format!("{heading}  {}", text(&leaf["text"])));
-        let (start, end) = (leaf["startNs"].as_i64().unwrap_or(0), leaf["endNs"].as_i64().unwrap_or(0));
+        let start = leaf["startNs"].as_i64().unwrap_or(0);
+        let end = leaf["endNs"].as_i64().unwrap_or(0);
         let length = Period(end.saturating_sub(start) / SECOND_NS * SECOND_NS);
         self.row("time", &format!("{} to {} ({length})", time_text(start), time_text(end)));
         self.row("selector", text(&leaf["selector"]));
@@ -103,7 +104,8 @@ impl Report {
                 "both" => self.colors.warning(&padded),
                 _ => self.colors.error(&padded),
             };
-            let (stage, reason) = (text(&stage["text"]), self.colors.dim(text(&stage["why"])));
+            let reason = self.colors.dim(text(&stage["why"]));
+            let stage = text(&stage["text"]);
             let name = if index == 0 { "stages" } else { "" };
             self.row(name, &format!("{stage:<width$}  {colored} {reason}"));
         }
@@ -145,7 +147,8 @@ impl Report {
         let largest = sections.iter().map(|section| number(&section["storedBytes"])).max().unwrap_or(0);
         let mut total = 0;
         for (index, section) in sections.iter().enumerate() {
-            let (stored, raw) = (number(&section["storedBytes"]), number(&section["rawBytes"]));
+            let stored = number(&section["storedBytes"]);
+            let raw = number(&section["rawBytes"]);
             total += stored;
             let kind = text(&section["kind"]);
             let uncompressed = if raw > stored { format!("of {}", bytes_text(raw)) } else { String::new() };

@@ -77,7 +77,8 @@ async fn download(options: &ExportOptions, signal: Signal, out: &mut (dyn Write 
         Signal::Span => "span",
     };
     let mut response = Client::new(&options.connection)?.stream("/trefoil/api/v1/export", &params).await?;
-    let (mut frames, mut bytes) = (FrameReader::default(), 0);
+    let mut frames = FrameReader::default();
+    let mut bytes = 0;
     let mut bar = ProgressBar::new("Exporting", 1000, options.quiet);
     while let Some(chunk) = response.chunk().await.context("the connection to the server broke")? {
         let content = frames.read(&chunk)?;

@@ -97,7 +97,8 @@ async fn import_metrics(options: &ImportOptions) -> Result<()> {
     let starts: Vec<_> = sources.iter().map(|source| positions.get(source)).collect();
     let (sender, batches) = mpsc::channel(QUEUED_BATCHES_MAX);
     let (result_sender, result) = oneshot::channel();
-    let (started, read_sources) = (Instant::now(), sources.clone());
+    let started = Instant::now();
+    let read_sources = sources.clone();
     // The end of the program does not wait for this thread.
     base::task::spawn_thread("reader", move || {
         let read_options = ReadOptions { labels, from_ms, to_ms, kept };
@@ -106,7 +107,8 @@ async fn import_metrics(options: &ImportOptions) -> Result<()> {
     })?;
     let sent = send_all(&client, batches, &sources, &mut positions, options).await;
     positions.save();
-    let (sent, read) = (sent?, result.await?);
+    let sent = sent?;
+    let read = result.await?;
     print_summary(options, &sent, &read, started.elapsed());
     if !sent.refusals.is_empty() || !read.errors.is_empty() {
         bail!(
@@ -139,7 +141,8 @@ async fn send_all(
 ) -> Result<SentSummary> {
     let mut progress =
         ProgressBar::new("importing", sources.iter().map(|source| source.bytes).sum(), options.quiet);
-    let (mut summary, mut saved) = (SentSummary::default(), Instant::now());
+    let mut summary = SentSummary::default();
+    let mut saved = Instant::now();
     let waiting = stream::unfold(batches, |mut batches| async move {
         let batch = batches.recv().await?;
         Some((batch, batches))
@@ -186,7 +189,8 @@ async fn push(client: &Client, batch: Batch, restores_deleted: bool) -> Result<(
 fn print_summary(options: &ImportOptions, sent: &SentSummary, read: &ReadSummary, time: Duration) {
     let colors = Colors::stderr();
     if !options.quiet {
-        let (samples, seconds) = (count_text(sent.samples, "sample"), time.as_secs_f64());
+        let samples = count_text(sent.samples, "sample");
+        let seconds = time.as_secs_f64();
         eprintln!("{}", colors.success(&format!("{samples} imported in {seconds:.1}s")));
         if let Some((first_ms, last_ms)) = read.range_ms {
             let text = |ts_ms: i64| time_text(ts_ms.saturating_mul(MS_NS));

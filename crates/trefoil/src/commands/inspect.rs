@@ -60,7 +60,8 @@ enum Location {
 
 impl BlockSource {
     async fn open(options: &InspectOptions) -> Result<Self> {
-        let (name, path) = (options.block.clone(), Path::new(&options.block));
+        let name = options.block.clone();
+        let path = Path::new(&options.block);
         if path.is_file() {
             let message = || format!("cannot read {}", path.display());
             let file = File::open(path).with_context(message)?;

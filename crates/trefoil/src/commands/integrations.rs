@@ -9,7 +9,8 @@ use std::path::Path;
 
 /// Runs `trefoil integrations`.
 pub async fn run(IntegrationsCommand::Check(options): IntegrationsCommand) -> Result<()> {
-    let (pool, mut failed) = (Pool::new(0)?, 0);
+    let pool = Pool::new(0)?;
+    let mut failed = 0;
     for path in &options.files {
         println!("Checking {}", path.display());
         match check(path, &pool).await {

@@ -55,7 +55,8 @@ fn line(ts_ns: i64, text: &str, labels: &Labels, categories: &Value) -> Line {
     let names = |category: &str| -> Vec<String> {
         categories[category].as_object().into_iter().flatten().map(|(name, _)| name.clone()).collect()
     };
-    let (metadata, parsed) = (names("structuredMetadata"), names("parsed"));
+    let metadata = names("structuredMetadata");
+    let parsed = names("parsed");
     let mut all = labels.clone();
     if !(metadata.is_empty() && parsed.is_empty()) {
         let mut builder = LabelsBuilder::from(labels.as_ref());
@@ -114,7 +115,8 @@ const LABELS_WIDTH_MAX: usize = 60;
 impl LinePrinter {
     /// A printer for `format`. `no_labels` leaves out the labels.
     pub fn new(format: OutputFormat, no_labels: bool) -> Self {
-        let (has_labels, colors) = (!no_labels, Colors::stdout());
+        let has_labels = !no_labels;
+        let colors = Colors::stdout();
         let is_compact = matches!(format, OutputFormat::Default) && std::io::stdout().is_terminal();
         let compact =
             is_compact.then(|| CompactLayout::new(has_labels, colors, jiff::tz::TimeZone::system()));

@@ -68,7 +68,8 @@ pub async fn login(options: ConnectionOptions) -> Result<()> {
 
 /// Returns a personal token.
 async fn sign_in_with_browser(client: &Client) -> Result<String> {
-    let (shown_url, name) = (client.shown_url(), format!("trefoil login on {}", base::platform::host_name()));
+    let shown_url = client.shown_url();
+    let name = format!("trefoil login on {}", base::platform::host_name());
     let authorization: DeviceAuthorization = match client
         .post_form(CODE_PATH, &[("client_id", &name)])
         .await?
@@ -117,7 +118,8 @@ async fn wait_for_token(client: &Client, authorization: &DeviceAuthorization) ->
 pub async fn logout(options: ConnectionOptions) -> Result<()> {
     let url = &profile::url(&options)?;
     let shown_url = profile::without_credentials(url);
-    let (connection, token) = (profile::complete(&options, url)?, profile::token(url)?);
+    let connection = profile::complete(&options, url)?;
+    let token = profile::token(url)?;
     if !profile::forget(url)? {
         println!("You are not signed in to {shown_url}.");
         return Ok(());

@@ -26,7 +26,8 @@ pub async fn run(options: McpOptions) -> Result<()> {
     let server = Server { client, connection: options.connection };
     let (sender, mut messages) = mpsc::channel(1);
     base::task::spawn_thread("stdin", move || read_lines(&sender))?;
-    let (mut running, mut handles) = (FuturesUnordered::new(), HashMap::<String, AbortHandle>::new());
+    let mut running = FuturesUnordered::new();
+    let mut handles = HashMap::<String, AbortHandle>::new();
     loop {
         tokio::select! {
             Some(line) = messages.recv(), if running.len() < RUNNING_MAX => {
@@ -35,7 +36,8 @@ pub async fn run(options: McpOptions) -> Result<()> {
                     handles.remove(&message["params"]["requestId"].to_string()).inspect(AbortHandle::abort);
                     continue;
                 }
-                let (id, (reply, handle)) = (message["id"].to_string(), abortable(reply(line, &server)));
+                let id = message["id"].to_string();
+                let (reply, handle) = abortable(reply(line, &server));
                 handles.insert(id.clone(), handle);
                 running.push(async move { (id, reply.await) });
             }

@@ -110,7 +110,8 @@ fn plot_row(series: &ResultSeries, axis: &TimeAxis) -> Vec<String> {
     let points: Vec<(i64, f64)> =
         series.points.iter().filter_map(|(ts_ns, value)| Some((*ts_ns, plotted(value)?))).collect();
     let numbers = || points.iter().map(|(_, value)| *value);
-    let (min, max) = (numbers().reduce(f64::min), numbers().reduce(f64::max));
+    let min = numbers().reduce(f64::min);
+    let max = numbers().reduce(f64::max);
     let [min, max, last] =
         [min, max, numbers().next_back()].map(|value| value.map(short).unwrap_or_default());
     let has_histograms = series.points.iter().any(|(_, value)| value.is_object());

@@ -62,7 +62,8 @@ impl TimeAxis {
             let time = jiff::Timestamp::from_nanosecond(i128::from(ts_ns)).unwrap_or_default();
             time.to_zoned_datetime(zone.clone()).strftime(format).to_string()
         };
-        let (start, end) = (label(self.start_ns), label(self.end_ns));
+        let start = label(self.start_ns);
+        let end = label(self.end_ns);
         let middle = label(self.start_ns + (self.end_ns - self.start_ns) / 2);
         let free = self.width.saturating_sub(start.len() + middle.len() + end.len());
         if free < 4 {

@@ -89,7 +89,8 @@ pub fn remember(url: &str, connection: &ConnectionOptions) -> Result<()> {
 
 /// Deletes everything that is stored for `url`. Returns whether there was anything.
 pub fn forget(url: &str) -> Result<bool> {
-    let (mut profiles, has_token) = (read::<Profiles>(PROFILES_FILE)?, token(url)?.is_some());
+    let mut profiles = read::<Profiles>(PROFILES_FILE)?;
+    let has_token = token(url)?.is_some();
     if has_token {
         set_token(url, None)?;
     }

@@ -36,7 +36,8 @@ pub async fn run(options: PushOptions) -> Result<()> {
         last_ns: 0,
         stop: stop.clone(),
     };
-    let (files, started) = (options.files.clone(), Instant::now());
+    let files = options.files.clone();
+    let started = Instant::now();
     let (result_sender, result) = oneshot::channel();
     // The end of the program does not wait for this thread, which may wait for a pipe.
     base::task::spawn_thread("reader", move || result_sender.send(reader.read_all(&files)))?;
@@ -117,7 +118,8 @@ struct LineSource {
 impl LineSource {
     fn read_all(mut self, files: &[PathBuf]) -> Result<()> {
         for path in files {
-            let (encoding, read_bytes) = (self.encoding, self.read_bytes.clone());
+            let encoding = self.encoding;
+            let read_bytes = self.read_bytes.clone();
             let stop = self.stop.clone();
             let mut visit = |text: LogText<'_>| self.read(text);
             let skipped = if path == Path::new("-") {

@@ -287,7 +287,8 @@ fn parts(language: Language, (start_ns, end_ns): (i64, i64), step_ns: i64) -> Ve
         Language::Traceql => DAY_NS,
     };
     let length_ns = (length_max_ns / step_ns).max(1) * step_ns;
-    let (mut parts, mut at_ns) = (Vec::new(), start_ns);
+    let mut parts = Vec::new();
+    let mut at_ns = start_ns;
     loop {
         let last_ns = at_ns.saturating_add(length_ns).min(end_ns);
         parts.push((at_ns, last_ns));

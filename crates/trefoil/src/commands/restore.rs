@@ -65,7 +65,8 @@ pub async fn restore(arguments: RestoreOptions) -> Result<()> {
     }
     // The limits only add notes, and a new host may still lack the file with the overrides.
     let limits = RuntimeLimits::open(&config).ok().map(|limits| limits.by_tenant());
-    let (overwrite, dry_run) = (arguments.overwrite, arguments.dry_run);
+    let overwrite = arguments.overwrite;
+    let dry_run = arguments.dry_run;
     let replaces =
         arguments.replace || !dry_run && ask_if_replacement(&state, &storage, tenant.is_none()).await?;
     let options = Options {
@@ -193,9 +194,10 @@ fn print_changes(report: &Report, dry_run: bool) {
 
 fn summary(report: &Report, dry_run: bool) -> String {
     let CopyStats { blocks, bytes, present, .. } = report.blocks;
-    let (blocks, bytes) = (count_text(blocks, "block"), bytes_text(bytes));
-    let (verb, documents) =
-        (if dry_run { "would copy" } else { "copied" }, count_text(report.documents, "document"));
+    let blocks = count_text(blocks, "block");
+    let bytes = bytes_text(bytes);
+    let verb = if dry_run { "would copy" } else { "copied" };
+    let documents = count_text(report.documents, "document");
     format!("{verb} {blocks} ({bytes}), {present} were there already, and {documents}")
 }
 

@@ -21,9 +21,11 @@ pub async fn run(options: RetentionOptions) -> Result<()> {
     // Old rows that were just imported are in no block yet.
     let flushed = flush_installation(&bucket, &ConnectionOptions::default(), &config).await;
     let limits = RuntimeLimits::open(&config)?.by_tenant();
-    let (parse_selector, now_ns) = (query::parse_row_selector, Clock::System.now_ns());
+    let parse_selector = query::parse_row_selector;
+    let now_ns = Clock::System.now_ns();
     let pins = pins::PinStore::new(Documents::open(&bucket, StateKind::Pins));
-    let (mut rows, mut has_estimates) = (Vec::new(), false);
+    let mut rows = Vec::new();
+    let mut has_estimates = false;
     for signal in Signal::ALL {
         for expired in
             store::expired_rows(&bucket, signal, (&config, &limits), parse_selector, Some(&pins), now_ns)

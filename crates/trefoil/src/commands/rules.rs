@@ -89,7 +89,8 @@ fn load(path: &Path) -> Result<Result<RuleFile, Vec<rules::file::RuleError>>> {
 }
 
 async fn test(options: &RulesTestOptions) -> Result<()> {
-    let (pool, mut failed) = (Pool::new(0)?, 0);
+    let pool = Pool::new(0)?;
+    let mut failed = 0;
     let is_chosen = |name: &str| options.run.as_ref().is_none_or(|pattern| pattern.is_match(name));
     for path in &options.files {
         println!("Unit Testing:  {}", path.display());
@@ -137,7 +138,8 @@ async fn eval(options: &RulesEvalOptions) -> Result<()> {
             |rule: &&ParsedRule| options.rule.as_ref().is_none_or(|wanted| wanted == rule.definition.name());
         for rule in group.rules.iter().filter(is_wanted) {
             println!("{}", Colors::stdout().bold(rule.definition.name()));
-            let (text, step_ns) = (&rule.expression.text, group.interval_ns);
+            let text = &rule.expression.text;
+            let step_ns = group.interval_ns;
             let series =
                 range_series(&client, language(&rule.expression), text, range, step_ns, |_| {}).await?;
             if rule.definition.is_alert() {
@@ -198,7 +200,8 @@ fn print_alerts(rule: &ParsedRule, times: &[i64], series: &[MetricSeries]) -> Re
     }
     let time = |ns: Option<i64>| ns.map_or("–".to_owned(), time_text);
     let rows = periods.iter().map(|period| {
-        let (fired, resolved) = (time(period.fired_ns), time(period.resolved_ns));
+        let fired = time(period.fired_ns);
+        let resolved = time(period.resolved_ns);
         vec![period.labels.to_string(), time_text(period.active_ns), fired, resolved]
     });
     print_table(&["alert", "pending", "firing", "resolved"], rows.collect());

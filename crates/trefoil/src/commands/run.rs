@@ -62,7 +62,8 @@ async fn serve(loaded: LoadedConfig, installation: Installation, is_demo: bool) 
     if !derived_limits.is_empty() {
         let limits: Vec<_> =
             derived_limits.iter().map(|limit| format!("{}: {}", limit.name, limit.value)).collect();
-        let (head_memory, limits) = (ByteSize(config.memory_plan().head_bytes), limits.join(", "));
+        let head_memory = ByteSize(config.memory_plan().head_bytes);
+        let limits = limits.join(", ");
         tracing::info!(%head_memory, limits, "limits that are not set follow the memory");
     }
     let directories = [
@@ -70,7 +71,8 @@ async fn serve(loaded: LoadedConfig, installation: Installation, is_demo: bool) 
         config.wal_directory().display().to_string(),
         config.block_directory().display().to_string(),
     ];
-    let (log_level, is_open) = (Box::new(log_level), api::anonymous::allows_all(&config));
+    let log_level = Box::new(log_level);
+    let is_open = api::anonymous::allows_all(&config);
     let is_exposed = api::is_open_to_network(&config);
     let options = ServerOptions {
         config,
@@ -89,7 +91,8 @@ async fn serve(loaded: LoadedConfig, installation: Installation, is_demo: bool) 
         server = server::start(options) => server.map_err(|error| advise_on_owner(error, &directories))?,
     };
     base::task::spawn_restarting("free_memory", allocator::wake_threads);
-    let (http, data) = (server.http(), server.data());
+    let http = server.http();
+    let data = server.data();
     let mut greeting = Greeting::new(http, data, is_open);
     (greeting.is_exposed, greeting.is_default) = (is_exposed, is_default_server(&greeting.url));
     let mut demo = None;
@@ -114,7 +117,8 @@ fn advise_on_owner(error: anyhow::Error, directories: &[String]) -> anyhow::Erro
     let is_denied = text.contains(&rustix::io::Errno::ACCESS.to_string());
     let is_named = |directory: &&String| directory.len() > 1 && text.contains(&format!(" {directory}"));
     let Some(directory) = directories.iter().find(is_named).filter(|_| is_denied) else { return error };
-    let (user, group) = (rustix::process::geteuid().as_raw(), rustix::process::getegid().as_raw());
+    let user = rustix::process::geteuid().as_raw();
+    let group = rustix::process::getegid().as_raw();
     anyhow::anyhow!(
         "{text}; the server runs as user {user}, who must be able to write to {directory}: run \
          `chown -R {user}:{group} DIRECTORY` as root, for a container with the host's directory that is mounted there"

@@ -112,8 +112,8 @@ fn print_start(setup: &Setup, choices: &Choices, outcome: &Outcome, has_agent: b
 }
 
 fn print_clients(outcome: &Outcome, ca_cert: Option<&str>, has_agent: bool) {
-    let (url, trust) =
-        (quoted(&outcome.url), ca_cert.map(|ca| format!(" --ca-cert {}", quoted(ca))).unwrap_or_default());
+    let url = quoted(&outcome.url);
+    let trust = ca_cert.map(|ca| format!(" --ca-cert {}", quoted(ca))).unwrap_or_default();
     let open = format!(
         "Open {}/ and sign in with the administrator's token. Both tokens are shown only now.",
         outcome.url

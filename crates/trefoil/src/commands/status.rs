@@ -126,7 +126,8 @@ pub async fn usage(options: UsageOptions) -> Result<()> {
         _ => ["lines", "streams"],
     };
     let rows: Vec<_> = items(&answer["rows"]).iter().map(row).collect();
-    let (shown, count) = (rows.len() as u64, number(&answer["rowCount"]));
+    let shown = rows.len() as u64;
+    let count = number(&answer["rowCount"]);
     print_table(&[options.by.as_str(), "bytes", rows_title, series_title, "last read"], rows);
     if shown < count {
         hint(&format!("these are the first {shown} of {count} rows; raise --limit to see more"));

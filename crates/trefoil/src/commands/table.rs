@@ -57,7 +57,8 @@ fn read(data: &Value) -> (Vec<&str>, Vec<Vec<Value>>) {
     let names = |kind: &str| -> Vec<&str> {
         data["columns"][kind].as_array().into_iter().flatten().filter_map(Value::as_str).collect()
     };
-    let (by, statistics) = (names("by"), names("statistics"));
+    let by = names("by");
+    let statistics = names("statistics");
     let cells = data["result"].as_array().map_or(&[][..], Vec::as_slice);
     let rows = cells.chunks(statistics.len().max(1)).map(|row| {
         let labels = by.iter().map(|name| row[0]["metric"][name].clone());

@@ -41,7 +41,8 @@ impl TokenStore {
     /// Chooses between a server and a token file. An explicit address selects the server. Otherwise the local
     /// token file is used, unless this host has no sign of a server and the user has a default server.
     fn open(options: &TokenStoreOptions) -> Result<Self> {
-        let (connection, source) = (&options.connection, options.run.source());
+        let connection = &options.connection;
+        let source = options.run.source();
         let server = |connection| Ok(Self::Server(Box::new(Client::new(connection)?)));
         // TREFOIL_ADDR applies to a whole shell, so options that name a configuration take precedence over it.
         let named = connection.addr.as_ref().filter(|addr| !addr.is_empty());

@@ -57,7 +57,8 @@ pub async fn run(options: TraceOptions) -> Result<()> {
 
 /// Decodes a `TraceByIDResponse`.
 fn decode(body: &[u8]) -> Result<TraceResponse, wire::WireError> {
-    let (mut response, mut fields) = (TraceResponse::default(), FieldReader::new(body, "TraceByIDResponse"));
+    let mut response = TraceResponse::default();
+    let mut fields = FieldReader::new(body, "TraceByIDResponse");
     while let Some((number, value)) = fields.next_field()? {
         match number {
             1 => response.scopes = proto::traces(value.bytes("Trace")?)?.scopes,

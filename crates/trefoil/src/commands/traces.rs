@@ -149,7 +149,8 @@ fn selected_fields(query: &str) -> Vec<String> {
 
 /// The distinct values of `field` in the spans that the response lists for `trace`, and an ellipsis if more spans match.
 fn selected_cell(trace: &Value, field: &str) -> String {
-    let (mut values, mut has_more) = (Vec::new(), false);
+    let mut values = Vec::new();
+    let mut has_more = false;
     for spanset in trace["spanSets"].as_array().into_iter().flatten() {
         let spans = spanset["spans"].as_array().map_or(&[][..], Vec::as_slice);
         has_more |= spanset["matched"].as_u64().is_some_and(|matched| matched > spans.len() as u64);

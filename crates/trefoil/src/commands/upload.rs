@@ -151,9 +151,13 @@ pub async fn upload(
     stop: impl Future<Output = ()>,
     mut report: impl FnMut(&UploadSummary),
 ) -> Result<UploadSummary> {
-    let (mut summary, mut pushes) = (UploadSummary::default(), base::task::Group::new());
-    let (mut waiting, mut waiting_bytes): (Vec<Chunk>, usize) = (Vec::new(), 0);
-    let (mut is_open, mut has_answered, mut due) = (true, false, Instant::now());
+    let mut summary = UploadSummary::default();
+    let mut pushes = base::task::Group::new();
+    let mut waiting: Vec<Chunk> = Vec::new();
+    let mut waiting_bytes: usize = 0;
+    let mut is_open = true;
+    let mut has_answered = false;
+    let mut due = Instant::now();
     let mut end = None;
     tokio::pin!(stop);
     loop {
@@ -266,7 +270,8 @@ pub async fn push_in_parts(
     is_backfill: bool,
     has_answered: bool,
 ) -> Result<Vec<(u16, String)>> {
-    let (mut parts, mut responses) = (vec![Cow::Borrowed(body)], Vec::new());
+    let mut parts = vec![Cow::Borrowed(body)];
+    let mut responses = Vec::new();
     while let Some(part) = parts.pop() {
         let (status, text) = push_part(client, path, &part, is_backfill, has_answered).await?;
         if status == StatusCode::PAYLOAD_TOO_LARGE

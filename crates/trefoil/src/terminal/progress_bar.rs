@@ -19,7 +19,8 @@ pub fn clear_progress() {
 
 /// Shows `title` with the elapsed time until `work` ends, for a request whose progress only the server knows.
 pub async fn while_waiting<T>(title: &str, work: impl Future<Output = T>) -> T {
-    let (mut bar, mut work) = (ProgressBar::new(title, 0, false), std::pin::pin!(work));
+    let mut bar = ProgressBar::new(title, 0, false);
+    let mut work = std::pin::pin!(work);
     loop {
         match tokio::time::timeout(Duration::from_secs(1), &mut work).await {
             Ok(result) => return result,
@@ -80,7 +81,8 @@ impl ProgressBar {
         } else {
             String::new()
         };
-        let (filled, empty) = ("█".repeat(filled), "░".repeat(WIDTH - filled));
+        let empty = "░".repeat(WIDTH - filled);
+        let filled = "█".repeat(filled);
         format!("{} {filled}{empty} {:>3.0}% {note} {remaining}", self.title, share * 100.0)
     }
 }

@@ -49,8 +49,8 @@ async fn a_tail_ends_with_its_token_and_no_other() {
     let expires = model::time::rfc3339(now_ns() + 5 * MINUTE_NS);
     let guest = json!({"name": "guest", "tenants": ["shop"], "permissions": ["read"], "expires": expires});
     let guest = tail(&server.token(guest).await).await;
-    let (leaver, stayer) =
-        (tail(&server.member_of("shop").await).await, tail(&server.member_of("till").await).await);
+    let leaver = tail(&server.member_of("shop").await).await;
+    let stayer = tail(&server.member_of("till").await).await;
     revoke(&server, "shop").await;
     server.step_clock(5 * MINUTE_NS);
     tokio::select! {
@@ -93,7 +93,8 @@ async fn a_download_and_an_upload_end_with_their_token() {
 #[tokio::test]
 async fn the_audit_log_has_every_change() {
     let server = start("").await;
-    let (auditor, shop) = (server.member_of("fake").await, server.member_of("shop").await);
+    let auditor = server.member_of("fake").await;
+    let shop = server.member_of("shop").await;
     let backup =
         server.token(json!({"name": "backup", "tenants": ["shop"], "permissions": ["admin", "write"]})).await;
     for (client, name, method, path) in [

@@ -152,7 +152,8 @@ async fn only_the_token_of_an_administrator_opens_the_limits_for_old_data() {
                 trefoil(&["token", "create", "--tenant", "shop,bank", "--push", permission, "--config.file"]);
             run(create.arg(server.config())).out.trim().to_owned()
         };
-        let (administrator, sender) = (create("--admin"), create("--read"));
+        let administrator = create("--admin");
+        let sender = create("--read");
         server.start().await;
         for (token, expected) in [(&administrator, expected), (&sender, 400)] {
             let values = json!([[(now_ns() - 100 * DAY_NS).to_string(), "old"]]);

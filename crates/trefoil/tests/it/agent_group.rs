@@ -42,7 +42,8 @@ async fn start_agent(folder: &Path, server: &Server, port: u16, mut config: Valu
 async fn send(agent: &Agent, traces: &[u8], span: u8, start_ms: u64, status: u64) {
     let mut scope = Vec::new();
     for trace in traces {
-        let (mut bytes, mut code) = (Vec::new(), Vec::new());
+        let mut bytes = Vec::new();
+        let mut code = Vec::new();
         put_bytes(&mut bytes, 1, &[*trace; 16]);
         put_bytes(&mut bytes, 2, &[span; 8]);
         put_bytes(&mut bytes, 5, format!("span {span}").as_bytes());
@@ -54,7 +55,8 @@ async fn send(agent: &Agent, traces: &[u8], span: u8, start_ms: u64, status: u64
         put_bytes(&mut bytes, 15, &code);
         put_bytes(&mut scope, 2, &bytes);
     }
-    let (mut resource, mut body) = (Vec::new(), Vec::new());
+    let mut resource = Vec::new();
+    let mut body = Vec::new();
     put_bytes(&mut resource, 2, &scope);
     put_bytes(&mut body, 1, &resource);
     let url = format!("http://127.0.0.1:{}/v1/traces", agent.port.unwrap());
@@ -88,7 +90,9 @@ async fn agents_of_a_group_decide_on_whole_traces() {
         agents.push(start_member(folder.path(), &server, port, &ports).await);
     }
     // Each agent gets a part of every trace. Only one part has the error; only all parts together are slow.
-    let (failed, slow, ordinary) = ([1, 2, 3, 4, 5, 6], [11, 12, 13, 14, 15, 16], [21, 22, 23, 24]);
+    let failed = [1, 2, 3, 4, 5, 6];
+    let slow = [11, 12, 13, 14, 15, 16];
+    let ordinary = [21, 22, 23, 24];
     for (at, agent) in agents.iter().enumerate() {
         let status = if at == 1 { ERROR } else { 0 };
         send(agent, &failed, at as u8 + 1, at as u64, status).await;
@@ -102,7 +106,8 @@ async fn agents_of_a_group_decide_on_whole_traces() {
     }
 
     // An agent is killed while it has spans on which it has not decided. The others take new traces meanwhile.
-    let (early, late) = ([31, 32, 33, 34, 35, 36], [41, 42, 43, 44, 45, 46]);
+    let early = [31, 32, 33, 34, 35, 36];
+    let late = [41, 42, 43, 44, 45, 46];
     send(&agents[0], &early, 1, 0, ERROR).await;
     agents[2].kill();
     send(&agents[0], &late, 1, 0, 0).await;
@@ -114,7 +119,8 @@ async fn agents_of_a_group_decide_on_whole_traces() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn spans_at_a_processor_outlast_a_kill_and_another_name() {
-    let (folder, [port]) = (tempfile::tempdir().unwrap(), free_ports());
+    let folder = tempfile::tempdir().unwrap();
+    let [port] = free_ports();
     let mut server = Server::new("");
     server.start().await;
     let start = async |name: &str, wait: &str| {

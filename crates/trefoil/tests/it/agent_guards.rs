@@ -18,7 +18,8 @@ fn spawn_remote_agent(folder: &Path, url: &str, more: &[&str]) -> Agent {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_remote_configuration_runs_only_allowed_programs() {
-    let (folder, [nobody]) = (tempfile::tempdir().unwrap(), free_ports());
+    let folder = tempfile::tempdir().unwrap();
+    let [nobody] = free_ports();
     let config = |run: [&str; 2]| {
         let clients = json!([{"url": format!("http://127.0.0.1:{nobody}")}]);
         let jobs = json!([{"job_name": "run", "command": {"run": run}}]);
@@ -33,7 +34,8 @@ async fn a_remote_configuration_runs_only_allowed_programs() {
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
     let url = format!("http://{}/web", listener.local_addr().unwrap());
     tokio::spawn(async { axum::serve(listener, axum::Router::new().fallback(answer)).await });
-    let (first, second) = (folder.path().join("first"), folder.path().join("second"));
+    let first = folder.path().join("first");
+    let second = folder.path().join("second");
 
     let agent = spawn_remote_agent(folder.path(), &url, &["--allow-program", "touch"]);
     wait_for("the allowed program runs", async || first.exists()).await;
@@ -54,7 +56,8 @@ async fn a_remote_configuration_runs_only_allowed_programs() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn all_push_ports_share_one_budget() {
-    let (folder, [loki, otlp, status, nobody]) = (tempfile::tempdir().unwrap(), free_ports());
+    let folder = tempfile::tempdir().unwrap();
+    let [loki, otlp, status, nobody] = free_ports();
     let config = json!({
         "server": {"http_listen_address": "127.0.0.1", "http_listen_port": status},
         "clients": [{"url": format!("http://127.0.0.1:{nobody}")}],

@@ -84,8 +84,10 @@ async fn post(port: u16, path: &str, body: Value) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn lines_that_stages_hold_survive_a_kill() {
-    let (folder, (url, received)) = (tempfile::tempdir().unwrap(), sink().await);
-    let (folder, ports @ [status, push, tcp, udp, otlp]) = (folder.path(), free_ports());
+    let folder = tempfile::tempdir().unwrap();
+    let (url, received) = sink().await;
+    let folder = folder.path();
+    let ports @ [status, push, tcp, udp, otlp] = free_ports();
     install(folder, "journalctl", JOURNALCTL);
     install(
         folder,
@@ -138,7 +140,8 @@ async fn lines_that_stages_hold_survive_a_kill() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_log_says_why_the_journal_cannot_be_read() {
-    let (folder, (url, _)) = (tempfile::tempdir().unwrap(), sink().await);
+    let folder = tempfile::tempdir().unwrap();
+    let (url, _) = sink().await;
     let jobs = json!([{"journal": {"path": folder.path()}}]);
     let config = json!({"server": {"disable": true}, "clients": [{"url": url}], "scrape_configs": jobs});
     let agent = spawn_agent(folder.path(), &config);

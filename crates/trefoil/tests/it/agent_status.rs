@@ -13,7 +13,8 @@ fn counts(port: u16, source: &str) -> String {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn held_lines_that_a_stage_drops_count_for_their_own_source() {
-    let (logs, [port, nobody]) = (tempfile::tempdir().unwrap(), free_ports());
+    let logs = tempfile::tempdir().unwrap();
+    let [port, nobody] = free_ports();
     let stages = json!([
         {"multiline": {"firstline": r"^\S", "max_wait_time": "100ms"}},
         {"match": {"selector": r#"{job="shop"}"#, "stages": [{"drop": {"expression": "DEBUG"}}]}},

@@ -72,7 +72,8 @@ async fn the_server_configures_and_lists_agents() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_agent_without_logs_is_listed_and_reports_another_dialect() {
-    let (mut server, [port]) = (Server::new(""), free_ports());
+    let mut server = Server::new("");
+    let [port] = free_ports();
     server.start().await;
     let clients = json!([{"url": server.url(), "signals": ["traces"], "report_interval": "100ms"}]);
     let mut agent =
@@ -94,7 +95,10 @@ async fn an_agent_without_logs_is_listed_and_reports_another_dialect() {
 
 /// An export request with one span, whose id must have eight bytes.
 fn span(id: &[u8]) -> Vec<u8> {
-    let (mut span, mut scope, mut resource, mut body) = (Vec::new(), Vec::new(), Vec::new(), Vec::new());
+    let mut span = Vec::new();
+    let mut scope = Vec::new();
+    let mut resource = Vec::new();
+    let mut body = Vec::new();
     put_bytes(&mut span, 1, &[7; 16]);
     put_bytes(&mut span, 2, id);
     put_bytes(&mut scope, 2, &span);
@@ -138,8 +142,8 @@ fn a_configuration_behind_a_command_is_never_sent_as_a_log() {
     let ask = |command: &str, config: &str| {
         std::fs::write(folder.path().join("agent.yaml"), config).unwrap();
         let done = trefoil(&["agent", command, "agent.yaml"]).current_dir(&folder).output().unwrap();
-        let (is_ok, [out, err]) =
-            (done.status.success(), [done.stdout, done.stderr].map(|text| String::from_utf8(text).unwrap()));
+        let is_ok = done.status.success();
+        let [out, err] = [done.stdout, done.stderr].map(|text| String::from_utf8(text).unwrap());
         if is_ok { Ok(out) } else { Err(err) }
     };
     let valid = "clients: [{url: 'http://127.0.0.1:9'}]\nhost_metrics: {enabled: true}";
@@ -185,7 +189,8 @@ fn no_argument_sends_a_configuration_as_a_log() {
         std::fs::write(folder.path().join(&file), text).unwrap();
         for path in [file.as_str(), "etc", "{etc,var}/*"] {
             let done = trefoil(&["agent", "--dry-run", path]).current_dir(&folder).output().unwrap();
-            let (out, err) = (String::from_utf8_lossy(&done.stdout), String::from_utf8_lossy(&done.stderr));
+            let out = String::from_utf8_lossy(&done.stdout);
+            let err = String::from_utf8_lossy(&done.stderr);
             assert_eq!(
                 (done.status.success(), out.contains("hush")),
                 (is_log, is_log),

@@ -12,8 +12,10 @@ const ADDRESS: &str = "ada@example.org";
 
 /// Starts a server with one `rule`, whose alerts are grouped by all labels, and pushes `lines` of a shop.
 async fn start(interval: &str, rule: &Value, lines: &[&str]) -> (Server, UnboundedReceiver<Value>) {
-    let ((url, messages), mut server) = (webhook().await, Server::new(""));
-    let (rules, routes) = (server.dir().join("rules.yaml"), server.dir().join("routes.yaml"));
+    let (url, messages) = webhook().await;
+    let mut server = Server::new("");
+    let rules = server.dir().join("rules.yaml");
+    let routes = server.dir().join("routes.yaml");
     let groups = json!({"groups": [{"name": "g", "interval": interval, "rules": [rule]}]});
     std::fs::write(&rules, groups.to_string()).unwrap();
     let config = json!({
@@ -21,7 +23,8 @@ async fn start(interval: &str, rule: &Value, lines: &[&str]) -> (Server, Unbound
         "receivers": [{"name": "r", "webhook_configs": [{"url": url}]}],
     });
     std::fs::write(&routes, config.to_string()).unwrap();
-    let (rules, routes) = (rules.display(), routes.display());
+    let rules = rules.display();
+    let routes = routes.display();
     server.add_config(&format!(
         "rule_files: ['{rules}']\nalertmanager: {{fallback_config_file: '{routes}'}}\n"
     ));

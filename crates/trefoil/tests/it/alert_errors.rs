@@ -67,7 +67,8 @@ async fn an_error_rings_when_it_is_new_and_when_it_returns() {
         push(&server, service, &lines).await;
     }
     let alert = firing(&server, "NewError", 1).await.remove(0);
-    let (labels, annotations) = (&alert["labels"], &alert["annotations"]);
+    let labels = &alert["labels"];
+    let annotations = &alert["annotations"];
     let id = labels["error_id"].as_str().unwrap();
     assert_eq!([&labels["service"], &labels["reason"]], ["cart", "new"]);
     assert_eq!(annotations["summary"], "New error in cart: TlsError: certificate expired");
@@ -142,7 +143,8 @@ async fn evidence_quotes_a_new_exception_of_span_events_and_no_usual_one() {
     let usual: Vec<_> = (1..40).map(|step| exception(30 * step, "UsualError")).collect();
     push(&server, "stock", &usual).await;
     let attribute = |key: &str, text: &str| json!({"key": key, "value": {"stringValue": text}});
-    let (start_ns, end_ns) = (ago_ns(5).to_string(), (ago_ns(5) + MS_NS).to_string());
+    let start_ns = ago_ns(5).to_string();
+    let end_ns = (ago_ns(5) + MS_NS).to_string();
     let attributes = [attribute("exception.type", "KeyError"), attribute("exception.message", "no shelf")];
     let span = json!({
         "traceId": "1".repeat(32), "spanId": "2".repeat(16), "name": "list", "kind": 2, "status": {"code": 2},

@@ -31,7 +31,8 @@ async fn alerts_beyond_the_limit_are_rejected_and_the_others_are_listed() {
     assert_eq!(post(&server, "alerts", &json!([alert(0)])).await.0, 200);
     assert_eq!(server.metric("trefoil_object_refusals_total", "kind=\"alert\"").await, 9000.0);
 
-    let (alerts, groups) = (list(&server, "alerts").await, list(&server, "alerts/groups").await);
+    let alerts = list(&server, "alerts").await;
+    let groups = list(&server, "alerts/groups").await;
     assert_eq!((alerts.len(), groups.len()), (3000, 3));
     let status = json!({"inhibitedBy": [], "mutedBy": [], "silencedBy": [], "state": "active"});
     assert_eq!((&alerts[0]["labels"], &alerts[0]["status"]), (&alert(0)["labels"], &status));

@@ -31,7 +31,8 @@ async fn store_history(server: &Server, changes: &[(i64, &str)]) {
         metadata: LabelsRef::EMPTY,
     });
     let streams = vec![(Stream::new(OwnStream::AlertHistory.labels()).into(), RowColumns::from_rows(rows))];
-    let (tenant, now_ns) = (Tenant::single(), crate::harness::now_ns());
+    let tenant = Tenant::single();
+    let now_ns = crate::harness::now_ns();
     let (_, block) = store::block::build(tenant.clone(), Signal::Line, streams, now_ns..=now_ns).unwrap();
     let mut config = config::Config::for_tests();
     config.common.path_prefix = server.data().display().to_string();

@@ -35,7 +35,8 @@ async fn preview(server: &Server) -> String {
 }
 
 async fn objects_route_the_alerts_of_their_namespace(cluster: TestCluster) {
-    let (mut server, (url, mut messages)) = (Server::new(""), webhook().await);
+    let mut server = Server::new("");
+    let (url, mut messages) = webhook().await;
     let main = json!({
         "global": {"opsgenie_api_key": "key-of-the-server", "opsgenie_api_url": "http://127.0.0.1:9/"},
         "route": {"receiver": "main", "group_by": ["namespace"], "group_wait": "10ms"},
@@ -94,7 +95,8 @@ async fn an_invalid_object_stops_only_itself() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn rules_and_routes_outlast_a_restart_without_the_api_server() {
-    let (cluster, mut server) = (TestCluster::stand_in().await, Server::new(""));
+    let cluster = TestCluster::stand_in().await;
+    let mut server = Server::new("");
     let file = server.dir().join("alertmanager.yaml");
     let main = json!({"route": {"receiver": "main"}, "receivers": [{"name": "main"}]});
     std::fs::write(&file, main.to_string()).unwrap();

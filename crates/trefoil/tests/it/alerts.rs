@@ -107,7 +107,8 @@ struct Alertmanager {
 
 /// Starts Alertmanager.
 fn alertmanager() -> Alertmanager {
-    let (dir, [port]) = (tempfile::tempdir().unwrap(), free_ports());
+    let dir = tempfile::tempdir().unwrap();
+    let [port] = free_ports();
     std::fs::write(dir.path().join("am.yml"), "route: {receiver: none}\nreceivers: [{name: none}]\n")
         .unwrap();
     let mut command = Command::new("prometheus-alertmanager");

@@ -59,7 +59,8 @@ async fn machines_are_found_with_keys_and_with_a_role() {
     ));
     server.start().await;
     let started = Instant::now();
-    let (mut jobs, mut is_refused) = (Vec::new(), false);
+    let mut jobs = Vec::new();
+    let mut is_refused = false;
     while jobs.len() < 2 || !is_refused {
         assert!(started.elapsed() < SEARCH_TIMEOUT, "targets of {jobs:?}, refused: {is_refused}");
         tokio::time::sleep(Duration::from_millis(200)).await;

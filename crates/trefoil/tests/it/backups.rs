@@ -47,7 +47,9 @@ async fn status(server: &Server) -> String {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_scheduled_backup_has_each_line_that_was_acknowledged_before_its_time() {
-    let (store, backups, mut random) = (ObjectStore::start().await, ObjectStore::start().await, Random(7));
+    let store = ObjectStore::start().await;
+    let backups = ObjectStore::start().await;
+    let mut random = Random(7);
     let mut server = server_with(Some(&store), &backups, json!({"interval": "1s", "keep": 0}));
     server.start().await;
     let mut acknowledged = Vec::new();
@@ -138,7 +140,8 @@ async fn only_a_replacement_alerts_and_continues_the_backups() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn one_command_flushes_and_one_brings_data_tokens_and_alerting_to_a_new_host() {
-    let (mut old, mut new) = (Server::with_tokens("", ""), Server::with_tokens("", ""));
+    let mut old = Server::with_tokens("", "");
+    let mut new = Server::with_tokens("", "");
     let create = |name| {
         run(&mut command(
             &old,
@@ -184,7 +187,8 @@ async fn one_command_flushes_and_one_brings_data_tokens_and_alerting_to_a_new_ho
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_flush_of_another_server_does_not_make_a_backup_complete() {
-    let (mut server, mut other) = (Server::with_defaults(), Server::with_defaults());
+    let mut server = Server::with_defaults();
+    let mut other = Server::with_defaults();
     tokio::join!(server.start(), other.start());
     server.push_as(TENANT, "flushed").await;
     server.flush().await;
@@ -200,7 +204,8 @@ async fn the_flush_of_another_server_does_not_make_a_backup_complete() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_folder_that_has_lost_its_backups_gets_none_until_the_operator_begins_anew() {
     let mut server = Server::with_defaults();
-    let (folder, volume) = (server.dir().join("backup"), server.dir().join("volume"));
+    let folder = server.dir().join("backup");
+    let volume = server.dir().join("volume");
     server.add_config(&format!("trefoil: {}\n", json!({"backup": {"destination": folder}})));
     server.start().await;
     wait_for_text("made a backup", async || server.log_tail()).await;

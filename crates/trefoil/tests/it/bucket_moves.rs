@@ -16,7 +16,8 @@ fn check_bucket(server: &Server) -> bool {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_server_moves_and_refuses_each_bucket_that_would_lack_data() {
-    let (old, new) = (ObjectStore::start().await, ObjectStore::start().await);
+    let old = ObjectStore::start().await;
+    let new = ObjectStore::start().await;
     let old_storage = json!({"s3": old.settings("data"), "object_store": {"storage_prefix": "blue"}});
     let new_storage = json!({"s3": new.settings("data")});
     let mut server = Server::new("storage: STORAGE");

@@ -96,7 +96,8 @@ async fn every_node_answers_every_request() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn nodes_that_do_not_belong_together_refuse_to_start() {
-    let (bucket, other) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+    let bucket = tempfile::tempdir().unwrap();
+    let other = tempfile::tempdir().unwrap();
     let ports: [u16; 2] = free_ports();
     let join = ports.map(|port| format!("127.0.0.1:{port}"));
     let mut a = Server::node("a", "all", bucket.path(), ports[0], &join);
@@ -139,7 +140,8 @@ async fn the_bucket_of_a_running_cluster_refuses_another_cluster_and_a_single_se
 #[tokio::test]
 async fn the_secret_is_changed_node_by_node_and_the_bucket_is_not() {
     let _clock = TestClock::start();
-    let (bucket, copy) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+    let bucket = tempfile::tempdir().unwrap();
+    let copy = tempfile::tempdir().unwrap();
     let ports: [u16; 2] = free_ports();
     let join = ports.map(|port| format!("127.0.0.1:{port}"));
     let mut nodes = [("a", ports[0]), ("b", ports[1])]
@@ -242,7 +244,8 @@ async fn a_server_without_others_takes_rows_in_the_place_of_one_that_is_lost() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn each_node_shows_its_own_roles_as_runbooks_expect() {
-    let (bucket, [port, other_port]) = (tempfile::tempdir().unwrap(), free_ports());
+    let bucket = tempfile::tempdir().unwrap();
+    let [port, other_port] = free_ports();
     let join = [format!("127.0.0.1:{port}")];
     let [mut ingester, mut querier] = [("ingester", port), ("querier", other_port)]
         .map(|(target, port)| Server::node(target, target, bucket.path(), port, &join));
@@ -253,7 +256,8 @@ async fn each_node_shows_its_own_roles_as_runbooks_expect() {
             let answer = http_client().get(node.url() + path).send().await.unwrap();
             answer.text().await.unwrap()
         };
-        let (services, metrics) = (text("/services").await, text("/metrics").await);
+        let services = text("/services").await;
+        let metrics = text("/metrics").await;
         assert_eq!(services.contains("ingester => Running"), is_ingester, "{services}");
         assert_eq!(services.contains("querier => Running"), !is_ingester, "{services}");
         let healthy = metrics.lines().find_map(|line| line.strip_prefix("loki_ingester_healthy "));
@@ -266,8 +270,8 @@ async fn each_node_shows_its_own_roles_as_runbooks_expect() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_node_lists_the_metadata_of_metrics_that_another_has_received() {
     let bucket = tempfile::tempdir().unwrap();
-    let (mut a, b) =
-        (start_node("a", "all", bucket.path()).await, start_node("b", "all", bucket.path()).await);
+    let mut a = start_node("a", "all", bucket.path()).await;
+    let b = start_node("b", "all", bucket.path()).await;
     for node in [&a, &b] {
         node.wait_for_ring(&[("a", "ACTIVE"), ("b", "ACTIVE")]).await;
     }

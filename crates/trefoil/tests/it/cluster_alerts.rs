@@ -41,7 +41,8 @@ async fn notified(
         let body = tokio::time::timeout(wait, bodies.recv()).await;
         let body = body.unwrap_or_else(|_| panic!("only these notifications came: {counts:?}")).unwrap();
         for alert in body["alerts"].as_array().unwrap() {
-            let (name, tenant) = (&alert["labels"]["alertname"], &alert["labels"]["team"]);
+            let name = &alert["labels"]["alertname"];
+            let tenant = &alert["labels"]["team"];
             *counts.entry(format!("{} {}", name.as_str().unwrap(), tenant.as_str().unwrap())).or_default() +=
                 1;
         }
@@ -88,8 +89,9 @@ async fn one_node_evaluates_each_group(nodes: &[&Server]) {
 async fn one_node_evaluates_and_one_notifies() {
     let (url, mut bodies) = webhook().await;
     let directory = tempfile::tempdir().unwrap();
-    let (bucket, rules, receivers) =
-        (directory.path().join("bucket"), directory.path().join("rules"), directory.path().join("am.yaml"));
+    let bucket = directory.path().join("bucket");
+    let rules = directory.path().join("rules");
+    let receivers = directory.path().join("am.yaml");
     let route = "route: {receiver: r, group_by: [alertname], group_wait: 2s, group_interval: 2s}";
     std::fs::write(
         &receivers,
@@ -170,7 +172,8 @@ async fn a_posted_end_is_ignored(node: &Server) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_new_ruler_finds_the_rules_and_silences_that_the_bucket_has_lost() {
-    let (bucket, ports) = (tempfile::tempdir().unwrap(), free_ports::<2>());
+    let bucket = tempfile::tempdir().unwrap();
+    let ports = free_ports::<2>();
     let join = ports.map(|port| format!("127.0.0.1:{port}"));
     let mut old = Server::node("old", "all", bucket.path(), ports[0], &join);
     let mut new = Server::node("new", "ruler", bucket.path(), ports[1], &join);

@@ -17,7 +17,8 @@ async fn push(node: &Server) -> bool {
 #[tokio::test]
 async fn one_node_can_use_the_whole_limit_and_all_together_get_no_more() {
     let clock = TestClock::start();
-    let (bucket, ports) = (tempfile::tempdir().unwrap(), free_ports::<3>());
+    let bucket = tempfile::tempdir().unwrap();
+    let ports = free_ports::<3>();
     let join = ports.map(|port| format!("127.0.0.1:{port}"));
     let mut nodes = [("a", ports[0]), ("b", ports[1]), ("c", ports[2])]
         .map(|(name, port)| Server::node(name, "all", bucket.path(), port, &join));

@@ -76,7 +76,8 @@ async fn start_small_server() -> (Server, tempfile::TempDir) {
 #[tokio::test(flavor = "multi_thread")]
 async fn commands_print_lists_and_tables() {
     let (server, dir) = start_small_server().await;
-    let (shop, till) = (dir.path().join("shop"), dir.path().join("till"));
+    let shop = dir.path().join("shop");
+    let till = dir.path().join("till");
     assert_eq!(run_on(&server, &["labels"]), "app\nfilename\nservice_name\n");
     assert_eq!(run_on(&server, &["labels", "app"]), "shop\ntill\n");
     let stream = |app: &str, path: &Path| {

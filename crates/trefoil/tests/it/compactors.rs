@@ -14,7 +14,8 @@ async fn shares(node: &Server) -> Value {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn each_compactor_compacts_its_days_and_the_ring_shows_them() {
-    let (bucket, [port, other_port]) = (tempfile::tempdir().unwrap(), free_ports());
+    let bucket = tempfile::tempdir().unwrap();
+    let [port, other_port] = free_ports();
     let join = [format!("127.0.0.1:{port}")];
     let [mut a, mut b] = [("a", "all", port), ("b", "compactor", other_port)].map(|(name, target, port)| {
         let node = Server::node(name, target, bucket.path(), port, &join);

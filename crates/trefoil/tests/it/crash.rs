@@ -51,7 +51,8 @@ impl Random {
 /// Kills and restarts the server under load, then checks all rows.
 async fn kill_repeatedly(traffic: impl Traffic, mut server: Server, rounds: u32, kill_after_ms: u64) {
     let mut random = Random(seed() | 1);
-    let (ledger, begin_ns) = (Arc::new(Ledger::default()), rows::begin_ns());
+    let ledger = Arc::new(Ledger::default());
+    let begin_ns = rows::begin_ns();
     let load = Load::start(traffic, vec![server.url()], ledger.clone(), begin_ns, 4);
     for round in 1..=rounds {
         server.start().await;
@@ -79,7 +80,8 @@ async fn fill_disk(traffic: impl Traffic) {
     let disk = server::Tmpfs::mount(24).expect("a small tmpfs cannot be mounted here (needs root on Linux)");
     let mut server = single_server("", DataLocation::Below(disk.path().to_owned()));
     server.start().await;
-    let (ledger, begin_ns) = (Arc::new(Ledger::default()), rows::begin_ns());
+    let ledger = Arc::new(Ledger::default());
+    let begin_ns = rows::begin_ns();
     let load = Load::start(traffic, vec![server.url()], ledger.clone(), begin_ns, 2);
     let ballast = disk.path().join("ballast");
     load.wait_until_acknowledged(500).await;

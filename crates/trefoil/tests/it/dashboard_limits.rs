@@ -138,7 +138,8 @@ async fn simultaneous_writes_without_a_version_all_succeed() {
     let mut server = Server::new("");
     server.start().await;
     for number in 0..10 {
-        let (path, view) = (format!("/trefoil/api/v1/documents/view/v{number}"), json!({"title": "x"}));
+        let path = format!("/trefoil/api/v1/documents/view/v{number}");
+        let view = json!({"title": "x"});
         let write = || call(&server, "", Method::PUT, &path, &view);
         let (one, other) = tokio::join!(write(), write());
         assert!(one.0 < 300 && other.0 < 300, "{one:?} {other:?}");

@@ -173,7 +173,8 @@ async fn predicted_rows(request: reqwest::RequestBuilder) -> Vec<u64> {
 
 async fn delete_secret(server: &Server) -> String {
     let answer = secret_request(server).send().await.unwrap();
-    let (status, text) = (answer.status(), answer.text().await.unwrap());
+    let status = answer.status();
+    let text = answer.text().await.unwrap();
     assert_eq!(status, 202, "{text}");
     serde_json::from_str::<Value>(&text).unwrap()["request_id"].as_str().unwrap().to_owned()
 }

@@ -22,11 +22,14 @@ const OTHER_SPANS: (&str, &str) = ("traces", r#"{ span.order = "1" }"#);
 fn plant(data: &Path, bucket: &Path, tenant: &str, flushes: bool) {
     let mut config = config::Config::for_tests();
     config.common.path_prefix = data.display().to_string();
-    let (bucket, tenant) = (bucket.to_owned(), Tenant::new(tenant).unwrap());
+    let bucket = bucket.to_owned();
+    let tenant = Tenant::new(tenant).unwrap();
     let written_ns = now_ns() - 10 * base::unit::SECOND_NS;
     let write = async move {
-        let (limits, pool) = (config.limits_config.clone().fixed(), base::Pool::new(1).unwrap());
-        let (bucket, registry) = (store::folder_bucket(&bucket).unwrap(), base::metrics::Registry::default());
+        let limits = config.limits_config.clone().fixed();
+        let pool = base::Pool::new(1).unwrap();
+        let bucket = store::folder_bucket(&bucket).unwrap();
+        let registry = base::metrics::Registry::default();
         let shared = store::SharedResources::new(
             Arc::new(config),
             bucket,
@@ -55,7 +58,8 @@ fn compactor(cancel_period: &str) -> Value {
 
 /// A started server with the planted lines, and the notifications of their receiver.
 async fn server() -> (Server, UnboundedReceiver<Value>) {
-    let (mut server, (url, notifications)) = (Server::new(""), webhook().await);
+    let mut server = Server::new("");
+    let (url, notifications) = webhook().await;
     let route = json!({"receiver": "r", "group_by": ["alertname", "user"], "group_wait": "0s", "group_interval": "5s"});
     let receivers = json!({"route": route, "receivers": [{"name": "r", "webhook_configs": [{"url": url}]}]});
     let file = server.dir().join("alertmanager.yaml");
@@ -80,7 +84,8 @@ async fn count(server: &Server, tenant: &str, text: &str) -> usize {
 async fn delete(server: &Server, tenant: &str, selection: (&str, &str)) -> String {
     let request = http_client().post(format!("{}/trefoil/api/v1/deletes", server.url()));
     let answer = request.header("x-scope-orgid", tenant).query(&[selection]).send().await.unwrap();
-    let (status, text) = (answer.status(), answer.text().await.unwrap());
+    let status = answer.status();
+    let text = answer.text().await.unwrap();
     assert_eq!(status, 202, "{text}");
     serde_json::from_str::<Value>(&text).unwrap()["request_id"].as_str().unwrap().to_owned()
 }
@@ -175,7 +180,8 @@ async fn an_erased_alert_that_nobody_reports_after_a_restart_is_resolved_without
 #[tokio::test]
 async fn quotes_leave_all_nodes_of_a_cluster() {
     let clock = TestClock::start();
-    let (bucket, ports) = (tempfile::tempdir().unwrap(), free_ports::<2>());
+    let bucket = tempfile::tempdir().unwrap();
+    let ports = free_ports::<2>();
     let join = ports.map(|port| format!("127.0.0.1:{port}"));
     let [mut a, mut b] = [("a", ports[0]), ("b", ports[1])].map(|(name, port)| {
         let node = Server::node(name, "all", bucket.path(), port, &join);

@@ -89,8 +89,10 @@ async fn click(node: &Server, tenant: &str) -> u16 {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_click_a_query_and_an_alert_fetch_detail_through_any_node() {
-    let (bucket, folder) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
-    let (folder, [first_port, second_port, otlp_port]) = (folder.path(), free_ports());
+    let bucket = tempfile::tempdir().unwrap();
+    let folder = tempfile::tempdir().unwrap();
+    let folder = folder.path();
+    let [first_port, second_port, otlp_port] = free_ports();
     let join = [first_port, second_port].map(|port| format!("127.0.0.1:{port}"));
     let mut first = Server::node("first", "all", bucket.path(), first_port, &join);
     let mut second = Server::node("second", "all", bucket.path(), second_port, &join);

@@ -37,10 +37,13 @@ async fn get(server: &Server, path: &str) -> Value {
 /// Pushes half an hour in which `web` calls `payment`, which fails in the last six minutes.
 async fn push_incident(server: &Server) {
     let now_ns = now_ns();
-    let (mut of_web, mut of_payment, mut lines) = (Vec::new(), Vec::new(), Vec::new());
+    let mut of_web = Vec::new();
+    let mut of_payment = Vec::new();
+    let mut lines = Vec::new();
     for number in (1..=450_i64).rev() {
         let start_ns = now_ns - number * 4 * SECOND_NS;
-        let (fails, trace) = (now_ns - start_ns < 6 * MINUTE_NS, format!("{number:032x}"));
+        let fails = now_ns - start_ns < 6 * MINUTE_NS;
+        let trace = format!("{number:032x}");
         // Each span is the child of the one whose depth is one less.
         let span = |depth: i64, kind: u8| {
             let parent = if depth > 1 { format!("{:016x}", number * 4 + depth - 1) } else { String::new() };
@@ -137,7 +140,8 @@ async fn an_incident_is_diagnosed_and_marks_outlive_a_restart() {
     let errors = get(&server, "errors?service=payment&search=exhausted").await;
     let group = &errors["errors"][0];
     assert_eq!(json!([group["count"], group["state"]]), json!([89, "unresolved"]), "{errors}");
-    let (finding_id, error_id) = (first["id"].as_str().unwrap(), group["id"].as_str().unwrap());
+    let finding_id = first["id"].as_str().unwrap();
+    let error_id = group["id"].as_str().unwrap();
     let out = run_on(&server, &["diagnose", "--service", "web"]);
     assert!(out.contains("Affected: web") && out.contains(finding_id), "{out}");
     assert_eq!(get(&server, "findings?service=other").await["findings"], json!([]));
@@ -145,7 +149,8 @@ async fn an_incident_is_diagnosed_and_marks_outlive_a_restart() {
     files_name_the_cause(&server).await;
     wrong_requests_are_refused(&server).await;
 
-    let (expected, state) = (format!("findings/expected/{finding_id}"), format!("errors/{error_id}/state"));
+    let expected = format!("findings/expected/{finding_id}");
+    let state = format!("errors/{error_id}/state");
     assert_eq!(ask(&server, Method::PUT, &expected, json!({"comment": "a drill"})).await.0, 204);
     assert_eq!(ask(&server, Method::PUT, &state, json!({"state": "ignored"})).await.0, 204);
     let backup = server.dir().join("backup");

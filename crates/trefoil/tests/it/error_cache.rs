@@ -23,7 +23,8 @@ impl Reader {
 
     async fn send(&self, request: reqwest::RequestBuilder) -> String {
         let answer = request.header("x-scope-orgid", "acme").send().await.unwrap();
-        let (status, text) = (answer.status(), answer.text().await.unwrap());
+        let status = answer.status();
+        let text = answer.text().await.unwrap();
         assert!(status.is_success(), "{status}: {text}");
         text
     }
@@ -104,7 +105,8 @@ async fn cached_errors_follow_late_rows_deletions_and_policies() {
 
 #[tokio::test]
 async fn cached_errors_of_a_querier_follow_the_rows_of_an_ingester() {
-    let (bucket, ports) = (tempfile::tempdir().unwrap(), crate::harness::free_ports::<2>());
+    let bucket = tempfile::tempdir().unwrap();
+    let ports = crate::harness::free_ports::<2>();
     let members = ports.map(|port| format!("127.0.0.1:{port}"));
     let mut nodes = [("a", "all", ports[0]), ("b", "read", ports[1])]
         .map(|(name, target, port)| Server::node(name, target, bucket.path(), port, &members));

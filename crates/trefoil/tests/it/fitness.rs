@@ -33,8 +33,10 @@ async fn readiness(node: &Server) -> String {
 #[tokio::test]
 async fn steps_of_one_clock_neither_resolve_nor_repeat_alerts() {
     let clock = TestClock::start();
-    let (directory, ports) = (tempfile::tempdir().unwrap(), free_ports::<3>());
-    let (directory, (webhook_url, mut notifications)) = (directory.path(), webhook().await);
+    let directory = tempfile::tempdir().unwrap();
+    let ports = free_ports::<3>();
+    let directory = directory.path();
+    let (webhook_url, mut notifications) = webhook().await;
     let join = ports.map(|port| format!("127.0.0.1:{port}"));
     let node = |name, port| {
         let node = Server::node(name, "all", &directory.join("bucket"), port, &join);

@@ -11,7 +11,9 @@ const STEP: Duration = Duration::from_millis(3334);
 
 /// Fills a bucket with four days, restarts all nodes with a retention that only the last day is within, and waits for a flush.
 async fn shorten_retention(names: &[&str]) {
-    let (clock, store, ports) = (TestClock::start(), ObjectStore::start().await, free_ports::<2>());
+    let clock = TestClock::start();
+    let store = ObjectStore::start().await;
+    let ports = free_ports::<2>();
     let join = ports.map(|port| format!("127.0.0.1:{port}"));
     let mut nodes = Vec::new();
     for (name, port) in names.iter().zip(ports) {

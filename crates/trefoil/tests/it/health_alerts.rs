@@ -75,8 +75,9 @@ async fn status(server: &Server, options: &[&str]) -> (i32, String) {
 
 #[tokio::test]
 async fn a_revoked_key_pages_once_also_across_restarts() {
-    let (clock, store, mut receiver) =
-        (TestClock::start(), ObjectStore::start().await, Receiver::start().await);
+    let clock = TestClock::start();
+    let store = ObjectStore::start().await;
+    let mut receiver = Receiver::start().await;
     let mut server = server(&receiver);
     server.change_config(|config| config["common"]["storage"] = json!({"s3": store.settings("data")}));
     server.start().await;
@@ -112,7 +113,8 @@ async fn a_revoked_key_pages_once_also_across_restarts() {
 
 #[tokio::test]
 async fn a_warning_reaches_only_the_operator_and_outlasts_any_downtime() {
-    let (clock, mut receiver) = (TestClock::start(), Receiver::start().await);
+    let clock = TestClock::start();
+    let mut receiver = Receiver::start().await;
     let mut server = server(&receiver);
     let rules = server.dir().join("rules/team/rules.yaml");
     std::fs::create_dir_all(rules.parent().unwrap()).unwrap();
@@ -171,9 +173,11 @@ async fn a_server_in_the_bucket_of_another_product_pages() {
 async fn the_shipped_rules_page_only_while_the_alerts_are_off() {
     const SHIPPED_RULES: &str =
         concat!(env!("CARGO_MANIFEST_DIR"), "/../../deploy/chart/monitoring/rules.yaml");
-    let (clock, mut receiver) = (TestClock::start(), Receiver::start().await);
+    let clock = TestClock::start();
+    let mut receiver = Receiver::start().await;
     let mut server = server(&receiver);
-    let (rules, own_address) = (server.dir().join("rules.yaml"), format!("127.0.0.1:{}", server.http_port));
+    let rules = server.dir().join("rules.yaml");
+    let own_address = format!("127.0.0.1:{}", server.http_port);
     server.change_config(|config| {
         config["auth_enabled"] = json!(false);
         config["trefoil"]["health_alerts"] = json!(false);
@@ -202,7 +206,8 @@ async fn the_shipped_rules_page_only_while_the_alerts_are_off() {
 /// Three nodes with the rule files in `directory`.
 #[tokio::test]
 async fn a_broken_rule_file_stops_only_itself_at_a_start_and_resolves_nothing() {
-    let (clock, mut receiver) = (TestClock::start(), Receiver::start().await);
+    let clock = TestClock::start();
+    let mut receiver = Receiver::start().await;
     let mut server = server(&receiver);
     let files = ["a.yaml", "b.yaml"].map(|name| server.dir().join(name));
     let rules = |alert: &str| format!("groups: [{{name: g, rules: [{{alert: {alert}, expr: vector(1)}}]}}]");
@@ -254,7 +259,8 @@ async fn start_cluster(directory: &Path, receiver: &Receiver) -> [Server; 3] {
 
 #[tokio::test]
 async fn a_cluster_pages_once_for_a_problem_of_all_nodes_also_across_a_rollout() {
-    let (clock, mut receiver) = (TestClock::start(), Receiver::start().await);
+    let clock = TestClock::start();
+    let mut receiver = Receiver::start().await;
     let directory = tempfile::tempdir().unwrap();
     let mut nodes = start_cluster(directory.path(), &receiver).await;
     clock.advance_in_steps(MINUTE, STEP).await;
@@ -279,7 +285,8 @@ async fn a_cluster_pages_once_for_a_problem_of_all_nodes_also_across_a_rollout()
 /// Only real processes can be killed, so the simulation checks the page that follows.
 #[tokio::test]
 async fn each_node_lists_the_rules_of_a_file_that_only_one_has() {
-    let (clock, receiver) = (TestClock::start(), Receiver::start().await);
+    let clock = TestClock::start();
+    let receiver = Receiver::start().await;
     let directory = tempfile::tempdir().unwrap();
     let mut nodes = start_cluster(directory.path(), &receiver).await;
     let file = nodes[2].dir().join("own.yaml");
@@ -297,7 +304,8 @@ async fn each_node_lists_the_rules_of_a_file_that_only_one_has() {
 
 #[tokio::test]
 async fn a_dead_node_fails_the_status_by_name() {
-    let (directory, receiver) = (tempfile::tempdir().unwrap(), Receiver::start().await);
+    let directory = tempfile::tempdir().unwrap();
+    let receiver = Receiver::start().await;
     let [a, _b, mut c] = start_cluster(directory.path(), &receiver).await;
     kill_member(&mut c, "c", &directory.path().join("bucket")).await;
     let findings = async || a.get_as("fake", "/cluster/status").await.unwrap()["findings"].to_string();
@@ -309,7 +317,8 @@ async fn a_dead_node_fails_the_status_by_name() {
 
 #[tokio::test]
 async fn the_size_of_all_blocks_outlasts_a_restart() {
-    let (_clock, receiver) = (TestClock::start(), Receiver::start().await);
+    let _clock = TestClock::start();
+    let receiver = Receiver::start().await;
     let mut server = server(&receiver);
     server.start().await;
     server.push_as("team", "a line").await;

@@ -142,7 +142,9 @@ fn dollars_a_month(requests: &Requests, duration: Duration) -> f64 {
 
 /// The monthly bill of three nodes that require tokens and have stored some data, from their requests in `duration`.
 async fn cluster_bill(duration: Duration) -> f64 {
-    let (clock, store, ports) = (TestClock::start(), ObjectStore::start().await, free_ports::<3>());
+    let clock = TestClock::start();
+    let store = ObjectStore::start().await;
+    let ports = free_ports::<3>();
     let join = ports.map(|port| format!("127.0.0.1:{port}"));
     let mut nodes = ports.map(|port| node(&store, &format!("node-{port}"), port, &join));
     let token_file = nodes[0].dir().join("tokens.json");
@@ -190,7 +192,8 @@ async fn three_idle_nodes_cost_less_than_half_a_dollar_a_month() {
 
 /// The requests of a single server in twenty minutes, whose tenants have used all features before.
 async fn requests_with_tenants(count: usize) -> Requests {
-    let (clock, store) = (TestClock::start(), ObjectStore::start().await);
+    let clock = TestClock::start();
+    let store = ObjectStore::start().await;
     // The daily export at 03:00 UTC writes the data of each tenant, so the test begins at 06:00 or 18:00.
     let wait = Duration::from_nanos((6 * HOUR_NS - now_ns()).rem_euclid(12 * HOUR_NS) as u64);
     clock.advance_in_steps(wait, wait).await;
@@ -208,8 +211,8 @@ async fn requests_with_tenants(count: usize) -> Requests {
 #[tokio::test]
 async fn an_idle_tenant_adds_no_request() {
     const FURTHER_TENANTS: u32 = 8;
-    let (few, many) =
-        (requests_with_tenants(1).await, requests_with_tenants(1 + FURTHER_TENANTS as usize).await);
+    let few = requests_with_tenants(1).await;
+    let many = requests_with_tenants(1 + FURTHER_TENANTS as usize).await;
     let [few_sum, many_sum] = [&few, &many].map(|requests| requests.values().sum::<u32>());
     // The work of the whole server may fall into the twenty minutes once more or less.
     assert!(few_sum > 0 && many_sum < few_sum + FURTHER_TENANTS, "{few:?}\n{many:?}");

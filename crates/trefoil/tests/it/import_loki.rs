@@ -46,7 +46,8 @@ async fn imported_lines_count_once_and_do_not_disturb_live_ones() {
     server.add_config("compactor: {retention_enabled: true}\n");
     server.start().await;
     let now_ns = crate::harness::now_ns();
-    let (old_ns, mut bucket) = (now_ns - 20 * DAY_NS, OldBucket::new(Encoding::Gzip));
+    let old_ns = now_ns - 20 * DAY_NS;
+    let mut bucket = OldBucket::new(Encoding::Gzip);
     bucket.add("fake", &[("app", "shop")], &[(old_ns, "one"), (old_ns, "two")]);
     bucket.add("fake", &[("__stream_shard__", "1"), ("app", "shop")], &[(old_ns, "two")]);
     bucket.add("fake", &[("app", "shop")], &[(now_ns - 1, "only in Loki"), (now_ns, "error in both")]);
@@ -96,7 +97,8 @@ async fn lines_that_were_deleted_on_the_server_return_only_on_request() {
     for (limits, user) in [("", "ann"), (rule, "***")] {
         let mut server = Server::with_limits(limits);
         server.start().await;
-        let (time_ns, mut bucket) = (crate::harness::now_ns() - DAY_NS, OldBucket::new(Encoding::Snappy));
+        let time_ns = crate::harness::now_ns() - DAY_NS;
+        let mut bucket = OldBucket::new(Encoding::Snappy);
         let lines = [(time_ns - DAY_NS, "early erased"), (time_ns, "erased"), (time_ns + 1, "kept")];
         bucket.add("fake", &[("app", "shop"), ("user", "ann")], &lines[..1]);
         bucket.add("fake", &[("app", "shop"), ("user", "ann")], &lines[1..]);
@@ -109,8 +111,8 @@ async fn lines_that_were_deleted_on_the_server_return_only_on_request() {
             lines.join(", ")
         };
         assert!(!succeed(&mut bucket.import(&server)).contains("--restore-deleted"));
-        let (query, start) =
-            (format!(r#"{{user="{user}"}} |= "erased""#), (time_ns / SECOND_NS - 60).to_string());
+        let query = format!(r#"{{user="{user}"}} |= "erased""#);
+        let start = (time_ns / SECOND_NS - 60).to_string();
         let request = http_client().post(format!("{}/loki/api/v1/delete", server.url()));
         assert_eq!(request.query(&[("query", query), ("start", start)]).send().await.unwrap().status(), 204);
         let text = succeed(bucket.import(&server).arg("--again"));
@@ -128,7 +130,8 @@ async fn lines_that_were_deleted_on_the_server_return_only_on_request() {
 async fn rejected_lines_fail_the_command_and_arrive_after_the_limit_is_raised() {
     let mut server = Server::with_limits("max_line_size: 10");
     server.start().await;
-    let (time_ns, mut bucket) = (crate::harness::now_ns() - DAY_NS, OldBucket::new(Encoding::Snappy));
+    let time_ns = crate::harness::now_ns() - DAY_NS;
+    let mut bucket = OldBucket::new(Encoding::Snappy);
     bucket.add("a", &[("app", "shop")], &[(time_ns, "short"), (time_ns + 1, "a longer error")]);
     bucket.add("b", &[("app", "shop")], &[(time_ns, "of b")]);
     let bucket = bucket.serve(Duration::ZERO).await;
@@ -149,12 +152,14 @@ async fn rejected_lines_fail_the_command_and_arrive_after_the_limit_is_raised() 
 async fn a_distributor_passes_imports_on_for_tenants_that_may_backfill() {
     let blocks = tempfile::tempdir().unwrap();
     let node = |name, target| Server::node(name, target, blocks.path(), 0, &["bucket".to_owned()]);
-    let (mut main, mut distributor) = (node("main", "all"), node("distributor", "distributor"));
+    let mut main = node("main", "all");
+    let mut distributor = node("distributor", "distributor");
     main.flags.push("--set=limits_config.max_global_streams_per_user=1".to_owned());
     distributor.flags.push("--set=limits_config.backfill=always".to_owned());
     main.start().await;
     distributor.start().await;
-    let (time_ns, mut bucket) = (crate::harness::now_ns() - 60 * SECOND_NS, OldBucket::new(Encoding::Lz4));
+    let time_ns = crate::harness::now_ns() - 60 * SECOND_NS;
+    let mut bucket = OldBucket::new(Encoding::Lz4);
     for (tenant, pod) in [("a", "1"), ("a", "2"), ("a", "3"), ("b", "4")] {
         bucket.add(tenant, &[("app", "shop"), ("pod", pod)], &[(time_ns, pod)]);
     }

@@ -44,7 +44,8 @@ fn write_group(bucket: &Path, tenant: &str, expr: &str) {
 }
 
 fn write_alertmanager(bucket: &Path, tenant: &str) {
-    let (mut config, mut state) = (Vec::new(), Vec::new());
+    let mut config = Vec::new();
+    let mut state = Vec::new();
     put_bytes(&mut config, 2, CONFIG.as_bytes());
     put_pair(&mut config, 3, "a.tmpl", b"{{ define \"a\" }}a{{ end }}");
     write(bucket, &format!("alerts/{tenant}"), &config);
@@ -76,7 +77,8 @@ async fn server() -> Server {
 #[tokio::test(flavor = "multi_thread")]
 async fn the_objects_of_mimir_arrive_once_and_replace_nothing() {
     let server = server().await;
-    let (bucket, group) = (server.dir().join("mimir"), format!("/prometheus/config/v1/rules/{RULE_PATH}"));
+    let bucket = server.dir().join("mimir");
+    let group = format!("/prometheus/config/v1/rules/{RULE_PATH}");
     write_group(&bucket, "a", "errors > 1");
     write_group(&bucket, "b", "errors > 2");
     write_alertmanager(&bucket, "a");
@@ -113,20 +115,21 @@ async fn the_objects_of_mimir_arrive_once_and_replace_nothing() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn rules_follow_the_data_into_its_tenant() {
-    let (server, golden) =
-        (server().await, Path::new(env!("CARGO_MANIFEST_DIR")).join("../app/importer/golden"));
+    let server = server().await;
+    let golden = Path::new(env!("CARGO_MANIFEST_DIR")).join("../app/importer/golden");
     let archive = fs::File::open(golden.join("loki_files/loki3-tsdb.tar.gz")).unwrap();
     tar::Archive::new(flate2::read::GzDecoder::new(archive)).unpack(server.dir().join("loki")).unwrap();
     write_group(&server.dir().join("loki/bucket"), "29", r#"count_over_time({app="shop"}[5m]) > 1"#);
-    let (args, group) =
-        (["--loki", "loki/bucket", "--tenant", "29=web"], format!("/loki/api/v1/rules/{RULE_PATH}"));
+    let args = ["--loki", "loki/bucket", "--tenant", "29=web"];
+    let group = format!("/loki/api/v1/rules/{RULE_PATH}");
     for (more, has_rule) in [(&["--rules", "skip"][..], false), (&[], true)] {
         let (is_ok, text) = import(&server, &[&args[..], more].concat());
         assert!(is_ok, "{text}");
         assert_eq!(read(&server, "web", &group).await.contains("count_over_time"), has_rule);
     }
 
-    let (bucket, block) = (server.dir().join("mimir"), "01MA9HADNZEQH1MSQ81SNX4611");
+    let bucket = server.dir().join("mimir");
+    let block = "01MA9HADNZEQH1MSQ81SNX4611";
     for name in ["meta.json", "index", "chunks/000001"] {
         let bytes = fs::read(golden.join("metric_files/prometheus").join(block).join(name)).unwrap();
         write(&bucket, &format!("blocks/a/{block}/{name}"), &bytes);

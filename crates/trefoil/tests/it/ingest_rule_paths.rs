@@ -267,7 +267,8 @@ async fn relabelling_follows_ha_deduplication_and_precedes_the_limits() {
 #[test]
 fn the_check_and_the_start_name_an_invalid_rule() {
     let limits = "ingest_rules: [{name: joined, signal: logs, selector: '{}', action: parse, stages: [{multiline: {}}]}]";
-    let (own, overridden) = (Server::with_limits(limits), Server::new(""));
+    let own = Server::with_limits(limits);
+    let overridden = Server::new("");
     let runtime = overridden.dir().join("runtime.yaml");
     std::fs::write(&runtime, format!("overrides: {{a: {{{limits}}}}}")).unwrap();
     overridden.add_config(&format!("runtime_config: {{file: {}}}\n", runtime.display()));
@@ -354,7 +355,8 @@ async fn a_mask_finds_its_path_in_the_documents_of_every_protocol() {
         json!({"name": "paths", "signal": "logs", "selector": "{}", "action": "mask", "fields": fields});
     let mut server = Server::with_limits(&format!("ingest_rules: [{rule}]"));
     server.start().await;
-    let (mut random, mut sent) = (Random(5), 0);
+    let mut random = Random(5);
+    let mut sent = 0;
     for (number, field) in fields.repeat(6).into_iter().enumerate() {
         let mut document = nested_document(&mut random, field);
         document["number"] = number.into();

@@ -26,7 +26,8 @@ async fn push(server: &Server, policy: &str, streams: &str, bytes: usize, (statu
     let request =
         request.header("content-type", "application/json").header("x-loki-ingestion-policy", policy);
     let response = request.body(json!({"streams": all}).to_string()).send().await.unwrap();
-    let (found, text) = (response.status(), response.text().await.unwrap());
+    let found = response.status();
+    let text = response.text().await.unwrap();
     assert!(found == status && text.contains(part), "{policy} {streams}: {found} {text}");
 }
 

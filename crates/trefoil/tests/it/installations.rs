@@ -65,7 +65,8 @@ fn forget_last_run(server: &Server, directory: &str) {
 #[tokio::test]
 async fn no_history_of_a_file_moves_a_server_or_changes_its_retention() {
     for seed in 1..=12 {
-        let (mut random, mut server) = (Random(seed), server());
+        let mut random = Random(seed);
+        let mut server = server();
         let name = NAMES[seed as usize % NAMES.len()];
         server.flags.extend(random.is_heads().then(|| "--data=elsewhere".to_owned()));
         let mut first = None;
@@ -135,7 +136,8 @@ async fn data_without_a_record_needs_its_product_and_a_start_without_the_file_fo
 #[tokio::test]
 async fn naming_the_product_later_does_not_begin_to_delete_metrics() {
     for (first_flags, deletes_metrics) in [(0, false), (1, true)] {
-        let (mut server, flag) = (server(), "-config.from=prometheus".to_owned());
+        let mut server = server();
+        let flag = "-config.from=prometheus".to_owned();
         server.config_name = Some("config.yaml");
         server.write_config(SCRAPING);
         server.flags.extend(vec![flag.clone(); first_flags]);
@@ -158,7 +160,8 @@ async fn a_restored_server_and_the_command_that_check_prints_keep_the_defaults()
         server.write_config(SCRAPING);
         server.flags.push("--data=data".to_owned());
         run_once(&mut server).await;
-        let (before, file) = (defaults(&server), format!("-config.file={name}"));
+        let before = defaults(&server);
+        let file = format!("-config.file={name}");
         let directory = server.dir().to_owned();
         let command = |args: &[&str]| {
             run(Command::new(program()).args(args).arg("--data=data").current_dir(&directory)).out
@@ -185,7 +188,8 @@ async fn a_setting_of_another_product_is_not_dropped() {
         let mut server = server();
         server.config_name = Some("trefoil.yaml");
         server.write_config(text);
-        let (refusal, flag) = (server.refusal().await, format!("-config.from={product}"));
+        let refusal = server.refusal().await;
+        let flag = format!("-config.from={product}");
         assert!(refusal.contains(&flag), "{refusal}");
         server.flags.push(flag);
         server.start().await;

@@ -115,8 +115,10 @@ async fn a_dashboard_appears_for_those_who_see_its_metrics_and_stays_for_a_week(
     let clock = TestClock::start();
     let mut server = server_with(QUEUE, "");
     server.start().await;
-    let (member, other_tenant) = (server.member_of("acme").await, server.member_of("other").await);
-    let (shop, bank) = (team(&server, "shop").await, team(&server, "bank").await);
+    let member = server.member_of("acme").await;
+    let other_tenant = server.member_of("other").await;
+    let shop = team(&server, "shop").await;
+    let bank = team(&server, "bank").await;
     assert_eq!(dashboards(&member).await, json!([]));
 
     push(&member).await;
@@ -159,11 +161,13 @@ async fn alerts_become_rules_of_their_owner() {
     let clock = TestClock::start();
     let mut server = server_with(QUEUE, "");
     server.start().await;
-    let (member, shop, bank) =
-        (server.member_of("acme").await, team(&server, "shop").await, team(&server, "bank").await);
+    let member = server.member_of("acme").await;
+    let shop = team(&server, "shop").await;
+    let bank = team(&server, "bank").await;
     push(&member).await;
     let enable = async |client, body: Value| status(client, Method::PUT, ALERTS, body).await;
-    let (full, down) = (format!("{ALERTS}/QueueFull"), json!({"alerts": [{"name": "QueueDown"}]}));
+    let full = format!("{ALERTS}/QueueFull");
+    let down = json!({"alerts": [{"name": "QueueDown"}]});
     assert_eq!(
         get(&shop, &format!("{full}?threshold=0.5")).await["rule"]["expr"],
         "queue_used / queue_size_bytes > 0.5"
@@ -222,7 +226,8 @@ async fn the_setting_enables_alerts_also_beside_similar_rules() {
     let clock = TestClock::start();
     let mut server = server_with(QUEUE, "enable_alerts: [all]");
     server.start().await;
-    let (member, idle) = (server.member_of("acme").await, server.member_of("idle").await);
+    let member = server.member_of("acme").await;
+    let idle = server.member_of("idle").await;
     save_rule(&idle, "Never", "vector(0) > 1").await;
     push(&member).await;
     let line =

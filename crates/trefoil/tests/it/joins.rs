@@ -21,9 +21,12 @@ async fn post(node: &Server, tenant: &str, path: &str, body: Value) {
 /// metadata, `payment` in its text.
 async fn send(node: &Server, tenant: &str, one_in: i64) {
     let start_ns = crate::harness::now_ns() - 60 * SECOND_NS;
-    let (mut checkout, mut payment, mut spans) = (Vec::new(), Vec::new(), Vec::new());
+    let mut checkout = Vec::new();
+    let mut payment = Vec::new();
+    let mut spans = Vec::new();
     for number in 1..=REQUESTS {
-        let (id, ts_ns) = (format!("{number:032x}"), start_ns + number);
+        let id = format!("{number:032x}");
+        let ts_ns = start_ns + number;
         checkout.push(json!([ts_ns.to_string(), "order", {"trace_id": id}]));
         let outcome = if number % 2 == 0 { "declined" } else { "paid" };
         payment.push(json!([ts_ns.to_string(), format!("{outcome} traceId={id}")]));
@@ -66,7 +69,8 @@ async fn check_answers(node: &Server) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn every_node_joins_the_rows_of_a_tenant() {
-    let (bucket, rules) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+    let bucket = tempfile::tempdir().unwrap();
+    let rules = tempfile::tempdir().unwrap();
     let alerts = [("Lines", format!("{SLOW} == 300")), ("Metrics", format!("logql({SLOW}) == vector(300)"))];
     let alerts = alerts.map(|(name, expr)| json!({"alert": name, "expr": expr}));
     std::fs::create_dir(rules.path().join("t")).unwrap();

@@ -85,7 +85,8 @@ fn spans(first: u64, start_ns: i64) -> Value {
 
 async fn stored_spans(server: &Server) -> u64 {
     let now = Clock::System.now_ns() / 1_000_000_000;
-    let (start, end) = ((now - 3600).to_string(), (now + 120).to_string());
+    let start = (now - 3600).to_string();
+    let end = (now + 120).to_string();
     let request = http_client().get(format!("{}/tempo/api/metrics/query_range", server.url()));
     let request =
         request.query(&[("q", "{} | count_over_time()"), ("start", &start), ("end", &end), ("step", "60s")]);
@@ -116,7 +117,8 @@ async fn stored_samples(server: &Server) -> u64 {
 #[ignore = "needs kcat"]
 async fn all_signals_pass_in_each_encoding_and_compression() {
     let broker = Broker::mock().await;
-    let ([port], encodings) = (free_ports(), ["", "loki_json", "otlp_proto", "otlp_json", "raw"]);
+    let [port] = free_ports();
+    let encodings = ["", "loki_json", "otlp_proto", "otlp_json", "raw"];
     let clients = encodings.iter().zip(COMPRESSIONS).map(|(encoding, compression)| {
         let traces = if *encoding == "otlp_json" { json!({"topic": "json_spans", "encoding": encoding}) } else { json!({}) };
         json!({"name": compression, "batchwait": "50ms", "external_labels": {"via": compression}, "kafka_producer": {
@@ -453,7 +455,8 @@ async fn check_each_mechanism(broker: &Broker) {
     for mechanism in ["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", "OAUTHBEARER"] {
         let secret = if mechanism == "OAUTHBEARER" { TOKEN } else { "secret" };
         let keys = |password: &str, ca_file: &str| json!({"type": "sasl", "sasl_config": {"mechanism": mechanism, "user": "ann", "password": password, "use_tls": true, "ca_file": ca_file}});
-        let ([port], authority) = (free_ports(), file("authority.pem"));
+        let [port] = free_ports();
+        let authority = file("authority.pem");
         let producer = json!({"brokers": [broker.address()], "authentication": keys(secret, &authority)});
         let _agent = start_agent(json!({"otlp": {"http_port": port}, "clients": [{"batchwait": "50ms", "kafka_producer": producer}]})).await;
         post_json(port, "/loki/api/v1/push", &push(mechanism, 1)).await;
@@ -491,7 +494,8 @@ async fn check_client_certificate_and_oauth(broker: &Broker) {
     };
     let known =
         keys(json!({"ca_file": authority, "cert_file": file("client.pem"), "key_file": file("client.key")}));
-    let ([port], producer) = (free_ports(), json!({"brokers": [broker.address()], "authentication": known}));
+    let [port] = free_ports();
+    let producer = json!({"brokers": [broker.address()], "authentication": known});
     let clients = json!([{"batchwait": "50ms", "kafka_producer": producer}]);
     let _agent = start_agent(json!({"otlp": {"http_port": port}, "clients": clients})).await;
     post_json(port, "/loki/api/v1/push", &push("shop", 1)).await;

@@ -81,7 +81,8 @@ async fn answer(
     Query(parameters): Query<Parameters>,
     body: Bytes,
 ) -> Response {
-    let (mut key, mut storage) = (key_of(uri.path()), shared.lock());
+    let mut key = key_of(uri.path());
+    let mut storage = shared.lock();
     let definition =
         ("customresourcedefinitions".to_owned(), String::new(), format!("{}.monitoring.coreos.com", key.0));
     if headers.get("authorization").is_none_or(|header| *header != format!("Bearer {}", storage.token)) {
@@ -192,7 +193,8 @@ pub struct TestCluster {
 
 impl TestCluster {
     pub async fn stand_in() -> Self {
-        let (folder, storage) = (tempfile::tempdir().unwrap(), Arc::new(Mutex::new(Storage::default())));
+        let folder = tempfile::tempdir().unwrap();
+        let storage = Arc::new(Mutex::new(Storage::default()));
         let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
         let kubeconfig = json!({
             "current-context": "a", "contexts": [{"name": "a", "context": {"cluster": "a", "user": "a"}}],
@@ -238,7 +240,8 @@ impl TestCluster {
 
     /// Defines a kind of the operator, unless it is there.
     pub async fn define(&self, kind: &str) {
-        let (plural, version) = (plural(kind), api_version(kind).rsplit('/').next());
+        let plural = plural(kind);
+        let version = api_version(kind).rsplit('/').next();
         let schema =
             json!({"openAPIV3Schema": {"type": "object", "x-kubernetes-preserve-unknown-fields": true}});
         let spec = json!({

@@ -70,7 +70,8 @@ impl Exporter {
 
 /// Starts the member `name` of a group of agents.
 fn spawn_member(name: &str, cluster: &TestCluster, server: &Server, exporter: &str) -> Agent {
-    let (namespace, kubeconfig) = (&cluster.namespace, &cluster.kubeconfig);
+    let namespace = &cluster.namespace;
+    let kubeconfig = &cluster.kubeconfig;
     let kind = json!({
         "namespaces": [namespace, FORBIDDEN], "selector": "release=test", "namespace_selector": format!("test={namespace}"),
         "relabel_configs": [{"target_label": "__param_agent", "replacement": name}],
@@ -175,7 +176,8 @@ async fn count(server: &Server, query: &str) -> usize {
 }
 
 async fn agents_divide_the_targets(cluster: TestCluster) {
-    let (mut server, exporter) = (Server::new(""), Exporter::default());
+    let mut server = Server::new("");
+    let exporter = Exporter::default();
     server.start().await;
     let address = exporter.start().await;
     for kind in ["ServiceMonitor", "PodMonitor", "Probe"] {
@@ -284,8 +286,9 @@ async fn each_target_has_one_agent() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn objects_need_neither_the_port_nor_the_token_of_the_agent() {
-    let (cluster, mut server, exporter) =
-        (TestCluster::stand_in().await, Server::new(""), Exporter::default());
+    let cluster = TestCluster::stand_in().await;
+    let mut server = Server::new("");
+    let exporter = Exporter::default();
     server.start().await;
     let address = exporter.start().await;
     "token-of-monitors".clone_into(&mut exporter.token.lock());

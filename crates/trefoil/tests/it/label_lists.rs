@@ -15,11 +15,9 @@ fn days() -> impl Iterator<Item = i64> {
 
 /// Writes a line and a sample at noon of `day`. Their label `pod` and the name of another label tell the day.
 async fn write(server: &Server, day: i64) {
-    let (ts_ns, pod, name) = (
-        (START_NS + day * DAY_NS + 12 * HOUR_NS).to_string(),
-        format!("pod{day:02}"),
-        format!("day{day:02}"),
-    );
+    let ts_ns = (START_NS + day * DAY_NS + 12 * HOUR_NS).to_string();
+    let pod = format!("pod{day:02}");
+    let name = format!("day{day:02}");
     let stream = json!({"stream": {"pod": pod, &name: "x"}, "values": [[ts_ns, "started"]]});
     server.push(&json!({"streams": [stream]})).await;
     let attributes =

@@ -76,7 +76,8 @@ async fn lines_keep_their_own_times() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn printed_lines_can_be_loaded_into_another_server() {
-    let (mut from, mut to) = (Server::new(""), Server::new(""));
+    let mut from = Server::new("");
+    let mut to = Server::new("");
     from.start().await;
     to.start().await;
     let now_ns =

@@ -24,7 +24,8 @@ fn bulk(documents: &[Value]) -> String {
 async fn post(client: &Client, agent: &str, path: &str, body: String) -> (u16, Value) {
     let answer =
         client.request(Method::POST, path).header("user-agent", agent).body(body).send().await.unwrap();
-    let (status, text) = (answer.status().as_u16(), answer.text().await.unwrap());
+    let status = answer.status().as_u16();
+    let text = answer.text().await.unwrap();
     (status, serde_json::from_str(&text).unwrap_or_else(|_| json!(text)))
 }
 

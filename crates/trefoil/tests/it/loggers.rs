@@ -44,8 +44,8 @@ impl Record {
 
     /// The fields as a shipper parses them, with `separator` between nested names. Arrays stay JSON.
     fn fields(&self, separator: char) -> Vec<(String, Value)> {
-        let (mut fields, mut pending) =
-            (Vec::new(), vec![(String::new(), serde_json::from_str::<Value>(&self.text).unwrap())]);
+        let mut fields = Vec::new();
+        let mut pending = vec![(String::new(), serde_json::from_str::<Value>(&self.text).unwrap())];
         while let Some((name, value)) = pending.pop() {
             let nested = |key: String| if name.is_empty() { key } else { format!("{name}{separator}{key}") };
             match value {
@@ -157,7 +157,8 @@ async fn post(server: &Server, path: &str, body: String, header: Option<(&str, &
 
 /// The streams of `query` since `start_ns`.
 async fn streams(server: &Server, query: &str, start_ns: i64) -> Vec<Value> {
-    let (start, end) = (start_ns.to_string(), (now_ns() + SECOND_NS).to_string());
+    let start = start_ns.to_string();
+    let end = (now_ns() + SECOND_NS).to_string();
     let params = [("query", query), ("start", &start), ("end", &end), ("limit", "1000")];
     server.get("/loki/api/v1/query_range", &params).await["result"].as_array().unwrap().clone()
 }
@@ -166,7 +167,8 @@ fn check_lines(protocol: &str, logger: &Logger, streams: &[Value]) {
     let own = streams.iter().filter(|stream| stream["stream"]["service_name"] == logger.name);
     let mut found = Vec::new();
     for entry in own.flat_map(|stream| stream["values"].as_array().unwrap()) {
-        let (text, whole) = (entry[1].as_str().unwrap(), entry.to_string());
+        let text = entry[1].as_str().unwrap();
+        let whole = entry.to_string();
         assert!(
             whole.contains("***") && !whole.contains("hunter2"),
             "{} through {protocol}: {whole}",
@@ -187,7 +189,8 @@ fn check_lines(protocol: &str, logger: &Logger, streams: &[Value]) {
 
 /// Each error must be one group with a line of each protocol, and the query of the group must find its example.
 async fn check_errors(server: &Server, loggers: &[Logger], start_ns: i64) {
-    let (start, end) = (start_ns.to_string(), (start_ns + 3600 * SECOND_NS).to_string());
+    let start = start_ns.to_string();
+    let end = (start_ns + 3600 * SECOND_NS).to_string();
     let request = http_client().get(format!("{}/trefoil/api/v1/errors", server.url()));
     let text = request.query(&[("start", start), ("end", end)]).send().await.unwrap().text().await.unwrap();
     let answer: Value = serde_json::from_str(&text).unwrap();

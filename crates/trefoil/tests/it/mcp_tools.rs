@@ -117,7 +117,8 @@ fn description() -> Value {
 
 /// Checks an answer of the tool `name` against its description. Returns the paths of the fields that it has.
 pub fn check_answer(name: &str, answer: &Value) -> BTreeSet<String> {
-    let (description, mut seen) = (description(), BTreeSet::new());
+    let description = description();
+    let mut seen = BTreeSet::new();
     let operation = &description["paths"][format!("/trefoil/api/v1/tools/{name}")]["post"];
     check(answer, answer_schema(&description, operation), name, &mut seen);
     seen
@@ -133,7 +134,8 @@ async fn answers_are_as_described(shop: &Shop) {
     let url = format!("{}/trefoil/api/v1/openapi.json", shop.server.url());
     let served = send(Method::GET, &url, &shop.reader, &Value::Null).await.1;
     assert!(served == description, "write the answer of {url} to docs/reference/openapi.json");
-    let (mut seen, mut all) = (BTreeSet::new(), BTreeSet::new());
+    let mut seen = BTreeSet::new();
+    let mut all = BTreeSet::new();
     for (name, arguments, place, expected) in calls() {
         let operation = &description["paths"][format!("/trefoil/api/v1/tools/{name}")]["post"];
         let input = &operation["requestBody"]["content"]["application/json"]["schema"];

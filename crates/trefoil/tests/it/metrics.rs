@@ -116,7 +116,8 @@ fn points(result: &Value) -> Points {
 
 async fn get(url: &str, path: &str, params: &[(&str, String)]) -> Value {
     let answer = http_client().get(format!("{url}{path}")).query(params).send().await.unwrap();
-    let (status, text) = (answer.status(), answer.text().await.unwrap());
+    let status = answer.status();
+    let text = answer.text().await.unwrap();
     assert_eq!(status, 200, "{url}{path} {params:?}: {text}");
     serde_json::from_str::<Value>(&text).unwrap()["data"].take()
 }

@@ -64,7 +64,8 @@ fn slos(index: usize) -> (Method, String, String) {
 
 fn silence(index: usize) -> (Method, String, String) {
     let matchers = json!([{"name": "instance", "value": format!("host-{index}"), "isRegex": false}]);
-    let (starts, ends) = (rfc3339(now_ns()), rfc3339(now_ns() + DAY_NS));
+    let starts = rfc3339(now_ns());
+    let ends = rfc3339(now_ns() + DAY_NS);
     post(
         "/api/v2/silences",
         &json!({"matchers": matchers, "startsAt": starts, "endsAt": ends, "createdBy": "a", "comment": "b"}),
@@ -72,7 +73,8 @@ fn silence(index: usize) -> (Method, String, String) {
 }
 
 fn alerts(index: usize, text_bytes: usize) -> (Method, String, String) {
-    let (text, ends) = ("x".repeat(text_bytes), rfc3339(now_ns() + DAY_NS));
+    let text = "x".repeat(text_bytes);
+    let ends = rfc3339(now_ns() + DAY_NS);
     let alert = |at| json!({"labels": {"alertname": "Down", "pod": format!("p{index}-{at}")}, "annotations": {"text": text}, "endsAt": ends});
     post("/api/v2/alerts", &(0..20).map(alert).collect())
 }
@@ -128,7 +130,8 @@ fn peak_memory(server: &Server) -> String {
 
 /// Sends objects until one is rejected. Returns the CPU seconds of the server after each accepted request.
 async fn fill(server: &Server, client: &Client, flood: &Flood) -> Vec<f64> {
-    let (before, mut cpu) = (cpu_seconds(server), Vec::new());
+    let before = cpu_seconds(server);
+    let mut cpu = Vec::new();
     loop {
         let (method, path, body) = (flood.request)(cpu.len());
         let (status, text) = client.send(method, &path, body).await;
@@ -169,7 +172,8 @@ async fn exceed(client: &Client, flood: &Flood, numbers: std::ops::Range<usize>)
 /// Pushes and finds lines of another tenant again and again. Never returns.
 async fn work_as_other_tenant(client: &Client, answer_time: Duration) {
     loop {
-        let (line, started) = (now_ns().to_string(), Instant::now());
+        let line = now_ns().to_string();
+        let started = Instant::now();
         assert_eq!(client.push(json!({"app": "calm"}), std::slice::from_ref(&line)).await.0, 204);
         assert_eq!(client.lines(&format!(r#"{{app="calm"}} |= "{line}""#)).await, [line]);
         assert!(started.elapsed() < answer_time, "the other tenant waited {:?}", started.elapsed());
@@ -190,7 +194,8 @@ async fn list_bytes(client: &Client, flood: &Flood) -> usize {
 
 async fn run(mut server: Server, scale: Scale) {
     server.start().await;
-    let (tenant, other) = (server.member_of("flood").await, server.member_of("calm").await);
+    let tenant = server.member_of("flood").await;
+    let other = server.member_of("calm").await;
     assert_eq!(tenant.send(Method::POST, "/api/v1/alerts", ALERTMANAGER_CONFIG.to_owned()).await.0, 201);
     let admin = server.admin().clone();
     let client = |flood: &Flood| if flood.name == "tokens" { &admin } else { &tenant };
@@ -201,7 +206,8 @@ async fn run(mut server: Server, scale: Scale) {
     for flood in &floods {
         let cpu = fill(&server, client(flood), flood).await;
         if scale.has_default_limits && cpu.len() >= 5000 {
-            let (tenth, all) = (cpu[cpu.len() / 10], cpu[cpu.len() - 1]);
+            let tenth = cpu[cpu.len() / 10];
+            let all = cpu[cpu.len() - 1];
             eprintln!(
                 "{}: {tenth:.2} CPU s for a tenth, {all:.2} for all: {:.1} times",
                 flood.name,

@@ -110,21 +110,23 @@ fn names_the_missing_bucket(server: &Server) {
 async fn an_idle_server_does_not_list_its_bucket_and_sees_a_restore() {
     let endpoint = endpoint_from_env("TREFOIL_TEST_S3_ENDPOINT");
     let s3 = format!("s3: {{endpoint: '{endpoint}', bucketnames: {BUCKET}, {S3}}}");
-    let (mut server, mut source) =
-        (Server::new(&format!("storage: {{{}, {s3}}}", own_prefix("idle"))), Server::new(""));
+    let mut server = Server::new(&format!("storage: {{{}, {s3}}}", own_prefix("idle")));
+    let mut source = Server::new("");
     server.add_config("alertmanager: {poll_interval: 1s}\nruler: {enable_api: true, poll_interval: 1s}\n");
     tokio::join!(server.start(), source.start());
     let stream = Stream::generate("restored", &crate::harness::now_ns().to_string());
     source.push(&stream.body()).await;
     source.flush().await;
-    let (folder, config) =
-        (source.dir().join("backup"), |of: &Server| format!("-config.file={}", of.config().display()));
+    let folder = source.dir().join("backup");
+    let config = |of: &Server| format!("-config.file={}", of.config().display());
     run(trefoil(&["backup"]).arg(&folder).arg(config(&source)));
 
     // Rules and silences are looked for twice a second, and other things once each at first.
     let listings =
         async || server.metric("loki_objstore_bucket_operations_total", "operation=\"iter\"").await;
-    let (mut known, mut since, began) = (listings().await, Instant::now(), Instant::now());
+    let mut known = listings().await;
+    let mut since = Instant::now();
+    let began = Instant::now();
     while since.elapsed() < Duration::from_secs(5) {
         assert!(began.elapsed() < Duration::from_secs(60), "the server goes on listing: {known}");
         tokio::time::sleep(Duration::from_millis(200)).await;
@@ -253,7 +255,8 @@ impl Stream {
 
     async fn read(&self, server: &Server) -> Vec<(i64, String, Value)> {
         let query = format!("{{app=\"{}\",run=\"{}\"}} | drop detected_level", self.app, self.run);
-        let (start, end) = (self.rows[0].0, self.rows[ROWS - 1].0 + 1);
+        let start = self.rows[0].0;
+        let end = self.rows[ROWS - 1].0 + 1;
         let params = [
             ("query", query.as_str()),
             ("start", &start.to_string()),

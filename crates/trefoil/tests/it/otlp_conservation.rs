@@ -54,21 +54,23 @@ fn spoil(random: &mut Random, item: &mut Value, is_first: bool) -> bool {
 
 impl Ledger {
     fn generate(seed: u64) -> Self {
-        let (mut ledger, random) = (Self::default(), &mut Random(seed));
+        let mut ledger = Self::default();
+        let random = &mut Random(seed);
         let start_ms = now_ns() / 1_000_000 - 10_000;
         for request in 0..REQUESTS {
-            let (mut logs, mut spans, mut invalid) = (Vec::new(), Vec::new(), [0, 0]);
+            let mut logs = Vec::new();
+            let mut spans = Vec::new();
+            let mut invalid = [0, 0];
             // A service can have several resources in one request.
             for part in 0..=random.below(4) {
                 let service = format!("service{}", random.below(3));
                 let resource =
                     json!({"attributes": [attribute("service.name", &service), attribute("хост", "h")]});
-                let (mut records, mut items) = (Vec::new(), Vec::new());
+                let mut records = Vec::new();
+                let mut items = Vec::new();
                 for at in 0..=random.below(8) {
-                    let (id, time_ns) = (
-                        format!("{:016x}", 1 + request * 100 + (part * 10 + at) as usize),
-                        (start_ms + random.below(3) as i64) * 1_000_000,
-                    );
+                    let id = format!("{:016x}", 1 + request * 100 + (part * 10 + at) as usize);
+                    let time_ns = (start_ms + random.below(3) as i64) * 1_000_000;
                     let key = (service.clone(), id);
                     invalid[0] += ledger.add_records(random, &key, time_ns, &mut records);
                     invalid[1] += ledger.add_span(random, key, time_ns, &mut items);
@@ -162,7 +164,8 @@ impl Ledger {
 /// Service, text and metadata of all lines.
 async fn lines(server: &Server) -> Vec<((String, String), Value)> {
     let params = [("query", r#"{service_name=~"service.*"}"#), ("limit", "5000")];
-    let (answer, mut lines) = (server.get("/loki/api/v1/query_range", &params).await, Vec::new());
+    let answer = server.get("/loki/api/v1/query_range", &params).await;
+    let mut lines = Vec::new();
     let text = |value: &Value| value.as_str().unwrap().to_owned();
     for stream in answer["result"].as_array().unwrap() {
         for line in stream["values"].as_array().unwrap() {
@@ -178,7 +181,8 @@ async fn lines(server: &Server) -> Vec<((String, String), Value)> {
 async fn spans(server: &Server) -> Counts {
     let answer = server.get_as("fake", "/api/search?q=%7B%7D&limit=1000").await.unwrap();
     let of_trace = |trace: &Value| {
-        let (service, set) = (trace["rootServiceName"].as_str().unwrap(), &trace["spanSets"][0]);
+        let service = trace["rootServiceName"].as_str().unwrap();
+        let set = &trace["spanSets"][0];
         let id = format!("{:0>16}", set["spans"][0]["spanID"].as_str().unwrap());
         ((service.to_owned(), id), set["matched"].as_u64().unwrap())
     };
@@ -189,7 +193,8 @@ async fn spans(server: &Server) -> Counts {
 async fn send(url: &str, body: &Value) -> u64 {
     let request = http_client().post(url).header("content-type", "application/json");
     let answer = request.body(body.to_string()).send().await.unwrap();
-    let (status, text) = (answer.status(), answer.text().await.unwrap());
+    let status = answer.status();
+    let text = answer.text().await.unwrap();
     assert!(status.is_success(), "{url}: {status} {text}");
     let partial = serde_json::from_str::<Value>(&text).unwrap_or_default()["partialSuccess"].take();
     let count = partial["rejectedLogRecords"].as_str().or(partial["rejectedSpans"].as_str());
@@ -202,7 +207,8 @@ async fn discards(server: &Server) -> Vec<Value> {
 
 #[tokio::test]
 async fn each_record_and_span_is_stored_once_or_counted() {
-    let (mut server, ledger) = (Server::with_defaults(), Ledger::generate(1));
+    let mut server = Server::with_defaults();
+    let ledger = Ledger::generate(1);
     server.start().await;
     for (path, body, invalid) in &ledger.requests {
         assert_eq!(send(&format!("{}/otlp{path}", server.url()), body).await, *invalid);
@@ -231,7 +237,9 @@ async fn each_record_and_span_is_stored_once_or_counted() {
 
 #[tokio::test]
 async fn each_record_and_span_passes_an_agent_once_or_is_reported() {
-    let (mut server, ledger, [port]) = (Server::with_defaults(), Ledger::generate(2), free_ports());
+    let mut server = Server::with_defaults();
+    let ledger = Ledger::generate(2);
+    let [port] = free_ports();
     server.start().await;
     let config = json!({
         "server": {"disable": true},
@@ -290,8 +298,10 @@ async fn names_that_change_on_the_way_are_explained() {
 async fn the_command_line_shows_the_logged_exception_and_the_consumer_of_a_trace() {
     let mut server = Server::with_defaults();
     server.start().await;
-    let (producer, consumer, span, time) =
-        ("a".repeat(32), "b".repeat(32), "1".repeat(16), now_ns().to_string());
+    let producer = "a".repeat(32);
+    let consumer = "b".repeat(32);
+    let span = "1".repeat(16);
+    let time = now_ns().to_string();
     let resource = json!({"attributes": [attribute("service.name", "shop")]});
     let spans = json!([
         {"traceId": producer, "spanId": span, "name": "send", "kind": 4, "startTimeUnixNano": time, "endTimeUnixNano": time},

@@ -35,7 +35,8 @@ async fn export(server: &Server, resources: &[Value]) -> String {
     let request = http_client().post(format!("{}/otlp/v1/metrics", server.url()));
     let request = request.header("content-type", "application/json");
     let answer = request.body(json!({"resourceMetrics": resources}).to_string()).send().await.unwrap();
-    let (status, text) = (answer.status(), answer.text().await.unwrap());
+    let status = answer.status();
+    let text = answer.text().await.unwrap();
     assert_eq!(status, 200, "{text}");
     text
 }
@@ -94,7 +95,8 @@ impl Senders {
         ];
         let mut sender = some_of(random, &keys);
         sender.push(("service.name", "shop".to_owned()));
-        let (mut metrics, mut invalid_count) = (Vec::new(), 0);
+        let mut metrics = Vec::new();
+        let mut invalid_count = 0;
         for _ in 0..=random.below(8) {
             let (name, kind, temporality) = Self::METRICS[random.index(Self::METRICS.len())];
             let own = some_of(random, &["route", "заказ", "товар", "заказ.id", "товар.id", "-", "job"]);
@@ -126,7 +128,9 @@ impl Senders {
 #[tokio::test]
 async fn each_point_is_found_apart_from_the_others_or_counted_as_dropped() {
     let (server, now_ms) = started(Server::with_defaults()).await;
-    let (mut random, mut senders, mut dropped) = (Random(124), Senders::default(), 0);
+    let mut random = Random(124);
+    let mut senders = Senders::default();
+    let mut dropped = 0;
     for _ in 0..40 {
         let generated = (0..=random.below(4)).map(|_| senders.resource(&mut random, now_ms - MINUTE_MS));
         let (resources, invalid_counts): (Vec<_>, Vec<_>) = generated.unzip();
@@ -177,13 +181,15 @@ async fn increase(server: &Server, matchers: &str, at_ms: i64) -> f64 {
 #[tokio::test]
 async fn the_first_errors_of_a_new_counter_count_and_the_past_of_an_old_one_does_not() {
     let (mut server, now_ms) = started(Server::with_defaults()).await;
-    let (day_ago_ms, at) = (now_ms - 1440 * MINUTE_MS, |minute: i64| now_ms - (9 - minute) * MINUTE_MS);
+    let day_ago_ms = now_ms - 1440 * MINUTE_MS;
+    let at = |minute: i64| now_ms - (9 - minute) * MINUTE_MS;
     for minute in 0..8 {
         if minute == 5 {
             server.kill();
             server.start().await;
         }
-        let (old, requests) = ((day_ago_ms, at(minute)), 1_000_000 + minute as u64);
+        let old = (day_ago_ms, at(minute));
+        let requests = 1_000_000 + minute as u64;
         let with_errors = [("200", requests), ("500", 5)];
         export(&server, &process("young", (at(0) - 20_000, at(minute)), &[("500", 3)])).await;
         export(&server, &process("old", old, &with_errors[..if minute < 3 { 1 } else { 2 }])).await;
@@ -239,7 +245,8 @@ fn go_export((start_ms, time_ms): (i64, i64), instruments: &[(i64, u64)]) -> Val
 async fn each_process_of_go_keeps_one_instance_on_all_nodes() {
     const INSTRUMENTS: i64 = 6;
     let bucket = tempfile::tempdir().unwrap();
-    let (mut nodes, now_ms) = (two_nodes(bucket.path()).await, now_ns() / 1_000_000);
+    let mut nodes = two_nodes(bucket.path()).await;
+    let now_ms = now_ns() / 1_000_000;
     let mut random = Random(124);
     // The start of each process, and its counts by instrument. It begins to use them in any order.
     let mut processes = Vec::from_iter((0..8).map(|at| (now_ms - 4 * MINUTE_MS + 10 * at, BTreeMap::new())));
@@ -297,7 +304,8 @@ async fn the_first_errors_of_a_new_counter_count_once_in_an_slo() {
     let (server, now_ms) = started(server).await;
     // Both have 500 errors in one interval. The estimate for counters without a start time would take so many for old ones.
     for second in (-600..=0).step_by(15) {
-        let (time_ms, counts) = (now_ms + second * 1000, [("200", (100_000 + second) as u64), ("500", 500)]);
+        let time_ms = now_ms + second * 1000;
+        let counts = [("200", (100_000 + second) as u64), ("500", 500)];
         let counts = &counts[..if second < -60 { 1 } else { 2 }];
         export(&server, &process("old", (now_ms - 1440 * MINUTE_MS, time_ms), counts)).await;
         if second >= -60 {
@@ -348,7 +356,8 @@ async fn two_nodes(bucket: &Path) -> [Server; 2] {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_very_late_delta_is_rejected_alone_on_any_node() {
     let bucket = tempfile::tempdir().unwrap();
-    let (nodes, now_ms) = (two_nodes(bucket.path()).await, now_ns() / 1_000_000);
+    let nodes = two_nodes(bucket.path()).await;
+    let now_ms = now_ns() / 1_000_000;
     let rows = |ends_ms: &[i64]| {
         let points = ends_ms.iter().map(|end_ms| point(json!([]), (end_ms - 1000, *end_ms), 7));
         [resource(json!([]), &[metric("rows", "sum", DELTA, &Vec::from_iter(points))])]

@@ -98,7 +98,8 @@ async fn a_rule_an_agent_and_a_limit_are_named_to_those_who_may_know() {
 async fn the_rule_that_usage_proposes_keeps_failures() {
     let mut server = Server::with_tokens("", "");
     server.start().await;
-    let (client, stream) = (server.member_of("acme").await, json!({"service_name": "web"}));
+    let client = server.member_of("acme").await;
+    let stream = json!({"service_name": "web"});
     let kept =
         [r#""GET / HTTP/1.1" 503 12"#, r#"{"status":500}"#, "level=error msg=lost", "POST /pay 502 3ms"];
     let lines = Vec::from_iter(kept.into_iter().chain([r#""GET / HTTP/1.1" 200 512"#]).map(str::to_owned));

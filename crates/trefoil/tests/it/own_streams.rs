@@ -79,7 +79,8 @@ async fn no_protocol_writes_them() {
         start(&format!("limits_config: {{otlp_config: {{resource_attributes: {labels}}}}}")).await;
     let client = server.member_of("fake").await;
     for job in OwnStream::ALL.map(OwnStream::job) {
-        let (time, document) = (now_ns().to_string(), json!({"msg": "forged", "job": job}));
+        let time = now_ns().to_string();
+        let document = json!({"msg": "forged", "job": job});
         let resource = json!({"attributes": [{"key": "job", "value": {"stringValue": job}}]});
         let records = json!([{"logRecords": [{"timeUnixNano": time, "body": {"stringValue": "forged"}}]}]);
         let loki = json!({"streams": [{"stream": {"job": job}, "values": [[time, "forged"]]}]});
@@ -104,7 +105,8 @@ async fn no_protocol_writes_them() {
 async fn no_limit_of_the_tenant_rejects_them() {
     let limits = "max_global_streams_per_user: 5, max_line_size: 10, per_stream_rate_limit: 50, per_stream_rate_limit_burst: 50";
     let (server, _receiver) = start(&format!("limits_config: {{{limits}}}")).await;
-    let (client, mut statuses) = (server.member_of("fake").await, Vec::new());
+    let client = server.member_of("fake").await;
+    let mut statuses = Vec::new();
     for index in 0..20 {
         statuses
             .push(client.push(json!({"service_name": format!("s{index}")}), &["line".to_owned()]).await.0);
@@ -117,8 +119,8 @@ async fn no_limit_of_the_tenant_rejects_them() {
 async fn they_match_only_selectors_that_name_them() {
     let (server, _receiver) = start("").await;
     let client = server.member_of("fake").await;
-    let (any_tail, own_tail) =
-        (tail(&client, ANY_SERVICE, "of a user").await, tail(&client, OWN_SERVICE, "trefoil/alerts").await);
+    let any_tail = tail(&client, ANY_SERVICE, "of a user").await;
+    let own_tail = tail(&client, OWN_SERVICE, "trefoil/alerts").await;
     let rule = |name: &str, selector: &str| json!({"alert": name, "expr": format!(r#"sum(count_over_time({selector} |= "Always" [1h]))"#)});
     fill_own_streams(&client, &[rule("Any", ANY_SERVICE), rule("Own", OWN_SERVICE)]).await;
     let has_fired = async |name: &str| {

@@ -85,7 +85,8 @@ async fn lines_of_one_timestamp_may_exceed_the_memory_of_a_query() {
         "limits_config: {max_query_memory: 8MB, ingestion_burst_size_mb: 100, discover_log_levels: false}";
     let mut server = Server::with_tokens("hidden_fields: {pins: {fields: [pin]}}", limits);
     server.start().await;
-    let (client, ts_ns) = (server.member_of("acme").await, now_ns() - MINUTE_NS);
+    let client = server.member_of("acme").await;
+    let ts_ns = now_ns() - MINUTE_NS;
     // Neighbouring blocks have some lines in common.
     for block in 0..20 {
         push(&client, "shop", ts_ns, (block * 50..block * 50 + 55).map(|n| format!("{n:10000}"))).await;
@@ -110,7 +111,8 @@ async fn a_failed_export_leaves_no_file_and_frees_its_slot() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_lookback_rejects_an_export_and_does_not_limit_the_daily_one() {
-    let (folder, ts_ns) = (tempfile::tempdir().unwrap(), now_ns() - 2 * DAY_NS);
+    let folder = tempfile::tempdir().unwrap();
+    let ts_ns = now_ns() - 2 * DAY_NS;
     let mut server = Server::with_tokens("audit_tenant: audit", "limits_config: {max_query_lookback: 1h}");
     server.start().await;
     let client = server.member_of("acme").await;

@@ -75,7 +75,8 @@ async fn orders_around(server: &Server, time_ns: i64) -> [usize; 3] {
 
 /// Number of the objects in the bucket that are blocks of traces. The other signals also have rows that the server writes itself.
 fn trace_blocks(server: &Server) -> usize {
-    let (mut paths, mut count) = (vec![server.data()], 0);
+    let mut paths = vec![server.data()];
+    let mut count = 0;
     while let Some(path) = paths.pop() {
         let name = path.to_string_lossy();
         count += usize::from(name.contains("/traces/") && name.ends_with(".block"));
@@ -106,7 +107,8 @@ async fn time_of(server: &Server) -> i64 {
 async fn thirteen_months_pass_with_retention_compaction_and_a_firing_rule() {
     let clock = TestClock::start();
     wait_until_midnight(&clock).await;
-    let (mut server, (webhook_url, mut notifications)) = (server_with_retention("1y"), webhook().await);
+    let mut server = server_with_retention("1y");
+    let (webhook_url, mut notifications) = webhook().await;
     add_rules(&server, RULES, &webhook_url);
     server.start().await;
 
@@ -149,8 +151,10 @@ async fn thirteen_months_pass_with_retention_compaction_and_a_firing_rule() {
 #[tokio::test]
 async fn a_firing_rule_that_changes_its_place_pages_nobody_again() {
     let clock = TestClock::start();
-    let (mut server, (webhook_url, mut notifications)) = (Server::with_defaults(), webhook().await);
-    let (twin, rule) = ("{alert: A, expr: vector(0) > 1}", "{alert: A, expr: vector(1), for: 10m}");
+    let mut server = Server::with_defaults();
+    let (webhook_url, mut notifications) = webhook().await;
+    let twin = "{alert: A, expr: vector(0) > 1}";
+    let rule = "{alert: A, expr: vector(1), for: 10m}";
     let places = [("g", format!("{twin}, {rule}")), ("g", rule.to_owned()), ("renamed", rule.to_owned())];
     let files = places.map(|(name, rules)| format!("groups: [{{name: {name}, rules: [{rules}]}}]"));
     add_rules(&server, &files[0], &webhook_url);
@@ -172,7 +176,8 @@ async fn a_firing_rule_that_changes_its_place_pages_nobody_again() {
 async fn an_alert_between_two_messages_of_its_group_is_listed_with_or_without_a_restart() {
     for restarts in [false, true] {
         let clock = TestClock::start();
-        let (mut server, (webhook_url, mut notifications)) = (Server::with_defaults(), webhook().await);
+        let mut server = Server::with_defaults();
+        let (webhook_url, mut notifications) = webhook().await;
         let start_s = now_ns() / SECOND_NS;
         let short = format!("vector(time()) > {} < {}", start_s + 90, start_s + 150);
         let rules = [("vector(1)", "long"), (&short, "short")]
@@ -203,7 +208,8 @@ async fn an_alert_between_two_messages_of_its_group_is_listed_with_or_without_a_
 #[tokio::test]
 async fn a_notification_is_repeated_after_four_hours() {
     let clock = TestClock::start();
-    let (mut server, (webhook_url, mut notifications)) = (Server::with_defaults(), webhook().await);
+    let mut server = Server::with_defaults();
+    let (webhook_url, mut notifications) = webhook().await;
     add_rules(&server, "groups: [{name: g, rules: [{alert: Always, expr: vector(1)}]}]", &webhook_url);
     server.start().await;
     clock.advance(MINUTE).await;
@@ -276,7 +282,8 @@ async fn retention_follows_a_month_without_the_server_and_a_step_once_it_is_conf
 #[tokio::test]
 async fn a_cluster_stays_together_while_time_passes_and_one_clock_is_set_apart() {
     let clock = TestClock::start();
-    let (bucket, ports) = (tempfile::tempdir().unwrap(), free_ports::<3>());
+    let bucket = tempfile::tempdir().unwrap();
+    let ports = free_ports::<3>();
     let join = ports.map(|port| format!("127.0.0.1:{port}"));
     let node = |name, port| Server::node(name, "all", bucket.path(), port, &join);
     let [mut a, mut b, mut c] = [node("a", ports[0]), node("b", ports[1]), node("c", ports[2])];

@@ -25,7 +25,8 @@ const DATA: [(&str, &str, &str, i64); 4] = [
 
 /// Configures three nodes that share their tokens and overrides.
 fn configure(folder: &Path) -> Vec<Server> {
-    let (ports, overrides) = (free_ports::<3>(), folder.join("overrides.yaml"));
+    let ports = free_ports::<3>();
+    let overrides = folder.join("overrides.yaml");
     std::fs::write(&overrides, "overrides: {}").unwrap();
     let join = ports.map(|port| format!("127.0.0.1:{port}"));
     let mut nodes = Vec::new();
@@ -124,7 +125,8 @@ async fn wait_for_stored_rows(folder: &Path, wanted: [u64; 3]) {
     wait_for(&format!("{wanted:?} rows in the bucket"), async || {
         let mut rows = [0; 3];
         for path in blocks(&bucket.join("t")) {
-            let (bytes, name) = (std::fs::read(&path).ok()?, path.strip_prefix(&bucket).unwrap());
+            let bytes = std::fs::read(&path).ok()?;
+            let name = path.strip_prefix(&bucket).unwrap();
             let size = bytes.len() as u64;
             let tail = tail_range(size, &bytes[bytes.len() - FOOTER_BYTES..]).unwrap();
             let tail = bytes[tail.start as usize..].to_vec().into();
@@ -236,7 +238,8 @@ async fn a_delete_request_wins_and_pins_are_audited_and_backed_up() {
         compactor: {delete_request_cancel_period: 0s, compaction_interval: 1s, retention_delete_delay: 0s}";
     let mut server = Server::with_tokens("", settings);
     server.start().await;
-    let (shop, auditor) = (server.member_of("shop").await, server.member_of("fake").await);
+    let shop = server.member_of("shop").await;
+    let auditor = server.member_of("fake").await;
     assert_eq!(shop.push(json!({"app": "till"}), &["paid".to_owned()]).await.0, 204);
     let request =
         |key: &str| json!({"startMs": now_ns() / MS_NS - 600_000, "endMs": i64::MAX, key: ["till"]});

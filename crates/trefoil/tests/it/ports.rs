@@ -62,7 +62,8 @@ impl Pushes {
     /// Returns whether the sender takes the answer for a success.
     async fn send(&mut self, (port_name, port): (&str, u16), sender: Sender) -> bool {
         self.count += 1;
-        let (marker, Sender { name, path, content_type, body }) = (Marker(self.count), sender);
+        let marker = Marker(self.count);
+        let Sender { name, path, content_type, body } = sender;
         let url = format!("http://127.0.0.1:{port}{}", path.replace("MARKER", &marker.to_string()));
         let client = if content_type == GRPC { &self.http2 } else { &self.http1 };
         let request = client.post(url).header("content-type", content_type).body(body(marker));
@@ -116,7 +117,8 @@ fn reports_rejection(body: &[u8]) -> bool {
 
 /// The markers in all log lines, series and span names of the server at `url`.
 async fn stored_markers(url: &str) -> BTreeSet<String> {
-    let (start, end) = ((now_ns() - HOUR_NS) / SECOND_NS, now_ns() / SECOND_NS + 60);
+    let start = (now_ns() - HOUR_NS) / SECOND_NS;
+    let end = now_ns() / SECOND_NS + 60;
     let mut text = String::new();
     for (path, name, query) in [
         ("/loki/api/v1/query_range", "query", r#"{service_name=~".+"}"#),
@@ -125,7 +127,8 @@ async fn stored_markers(url: &str) -> BTreeSet<String> {
     ] {
         let request = http_client().get(format!("{url}{path}?start={start}&end={end}&limit=5000"));
         let answer = request.query(&[(name, query)]).send().await.unwrap();
-        let (status, body) = (answer.status(), answer.text().await.unwrap());
+        let status = answer.status();
+        let body = answer.text().await.unwrap();
         assert_eq!(status, 200, "{path}: {body}");
         text += &body;
     }
@@ -139,8 +142,8 @@ fn is_grpc(protocol: &str) -> bool {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn every_port_of_a_server_stores_what_it_acknowledges() {
-    let (mut server, [loki, otlp_grpc, otlp_http, jaeger_grpc, jaeger_http, zipkin]) =
-        (Server::unconfigured(), free_ports());
+    let mut server = Server::unconfigured();
+    let [loki, otlp_grpc, otlp_http, jaeger_grpc, jaeger_http, zipkin] = free_ports();
     let at = |port: u16| json!({"endpoint": format!("127.0.0.1:{port}")});
     let jaeger = json!({"protocols": {"grpc": at(jaeger_grpc), "thrift_http": at(jaeger_http)}});
     let config = json!({
@@ -177,7 +180,8 @@ async fn every_port_of_a_server_stores_what_it_acknowledges() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_ports_between_nodes_store_what_they_acknowledge() {
-    let (bucket, [join, grpc]) = (tempfile::tempdir().unwrap(), free_ports());
+    let bucket = tempfile::tempdir().unwrap();
+    let [join, grpc] = free_ports();
     let mut node = Server::node("a", "all", bucket.path(), join, &[format!("127.0.0.1:{join}")]);
     node.change_config(|config| {
         config["auth_enabled"] = false.into();
@@ -193,8 +197,8 @@ async fn the_ports_between_nodes_store_what_they_acknowledge() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn every_port_of_an_agent_delivers_what_it_acknowledges() {
-    let (mut server, [status, push, http, grpc, zipkin, jaeger_http, jaeger_grpc]) =
-        (Server::with_defaults(), free_ports());
+    let mut server = Server::with_defaults();
+    let [status, push, http, grpc, zipkin, jaeger_http, jaeger_grpc] = free_ports();
     server.start().await;
     let listen = |port: u16| json!({"http_listen_address": "127.0.0.1", "http_listen_port": port});
     let config = json!({
@@ -229,7 +233,8 @@ async fn every_port_of_an_agent_delivers_what_it_acknowledges() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn otlp_over_http_needs_a_token_at_the_grpc_port() {
-    let (mut server, [grpc]) = (Server::with_tokens("", ""), free_ports());
+    let mut server = Server::with_tokens("", "");
+    let [grpc] = free_ports();
     server.flags.push(format!("-server.otlp_grpc_port={grpc}"));
     server.start().await;
     let sender = senders::all().into_iter().find(|sender| sender.name == "OTLP logs JSON").unwrap();

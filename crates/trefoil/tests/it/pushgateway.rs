@@ -31,7 +31,8 @@ async fn series(server: &Server) -> BTreeSet<String> {
 async fn recorded_requests_have_the_effects_that_they_have_in_the_pushgateway() {
     let mut server = Server::new("");
     server.start().await;
-    let (client, mut expected) = (http_client(), BTreeSet::<String>::new());
+    let client = http_client();
+    let mut expected = BTreeSet::<String>::new();
     for line in RECORDED.lines() {
         let step: Value = serde_json::from_str(line).unwrap();
         let [method, path, body] = ["method", "path", "body"].map(|key| step[key].as_str().unwrap());

@@ -18,8 +18,8 @@ fn token(server: &Server, name: &str, permissions: &[&str]) -> String {
 async fn only_a_token_that_may_change_receivers_sees_their_secrets() {
     let mut server = Server::new("");
     server.add_config("alertmanager: {enable_api: true}\ntrefoil: {require_token: true}\n");
-    let (reader, editor) =
-        (token(&server, "reader", &["--read"]), token(&server, "editor", &["--read", "--rules"]));
+    let reader = token(&server, "reader", &["--read"]);
+    let editor = token(&server, "editor", &["--read", "--rules"]);
     server.start().await;
     let send = async |token: &str, method: Method, path: &str, body: Value| {
         let request = http_client().request(method, format!("{}{path}", server.url())).bearer_auth(token);

@@ -83,7 +83,8 @@ impl Team {
         let attributes = |pairs: &[(&str, &str)]| -> Value {
             pairs.iter().map(|(key, text)| json!({"key": key, "value": {"stringValue": text}})).collect()
         };
-        let (time, start) = (time_ns.to_string(), (time_ns - MS_NS).to_string());
+        let time = time_ns.to_string();
+        let start = (time_ns - MS_NS).to_string();
         let resource = attributes(&[
             ("service.name", "api"),
             ("service.version", version),
@@ -129,7 +130,8 @@ impl Team {
 
     /// Gets a new version, and fails with it. Only the spans tell of it in one cluster, and also a reported deployment in the other.
     async fn fail(self, server: &Server) {
-        let (time_ns, version) = (now_ns() - SECOND_NS, format!("{}-new", self.word));
+        let time_ns = now_ns() - SECOND_NS;
+        let version = format!("{}-new", self.word);
         if self.cluster == "us" {
             let labels = json!({"namespace": self.namespace, "cluster": self.cluster});
             post(
@@ -189,8 +191,9 @@ struct Installation {
 
 impl Installation {
     async fn start() -> Self {
-        let (mut server, on_call, mut of_teams) =
-            (Server::with_defaults(), Receiver::start().await, Vec::new());
+        let mut server = Server::with_defaults();
+        let on_call = Receiver::start().await;
+        let mut of_teams = Vec::new();
         let receiver = |name: &str, url: &str| json!({"name": name, "webhook_configs": [{"url": url}]});
         let mut receivers = vec![receiver("on-call", &on_call.url)];
         let mut routes = vec![json!({"receiver": "on-call", "continue": true})];
@@ -234,7 +237,8 @@ impl Installation {
     fn missing(&self, failing: &[Team]) -> Vec<String> {
         let mut missing = Vec::new();
         for (team, receiver) in self.of_teams.iter().filter(|(team, _)| failing.contains(team)) {
-            let (name, word) = (team.name(), team.word);
+            let name = team.name();
+            let word = team.word;
             let evidence =
                 [format!("the {word} order was rejected"), format!("{word}-new"), team.trace_prefix()];
             let of_failure = ["ErrorLines", "FailedRequests"]
@@ -261,7 +265,8 @@ impl Installation {
             for alert in
                 receiver.alerts.iter().chain(self.on_call.alerts.iter().filter(|alert| team.owns(alert)))
             {
-                let (text, rule) = (alert.to_string(), &alert["labels"]["alertname"]);
+                let text = alert.to_string();
+                let rule = &alert["labels"]["alertname"];
                 let is_shown = |other: &Team| {
                     other != team && (text.contains(other.word) || text.contains(&other.trace_prefix()))
                 };
@@ -308,7 +313,8 @@ impl Installation {
 async fn messages_and_pins_are_only_about_the_service_of_their_alert() {
     let clock = TestClock::start();
     let mut installation = Installation::start().await;
-    let ([first, others @ ..], first_ns) = (TEAMS, now_ns());
+    let [first, others @ ..] = TEAMS;
+    let first_ns = now_ns();
     for team in TEAMS {
         for ago_ns in [30 * MINUTE_NS, 10 * SECOND_NS] {
             team.work(&installation.server, first_ns - ago_ns).await;

@@ -134,8 +134,8 @@ async fn behaviour(server: &Server, sessions: &[String]) -> Value {
         let post = request(server, Method::POST, "/loki/api/v1/push").header("cookie", cookie);
         people.push(json!(status(push(post, now_ns(), "a line")).await));
     }
-    let (retention, targets) =
-        (json(get("/trefoil/api/v1/retention")).await, json(get("/api/v1/targets")).await);
+    let retention = json(get("/trefoil/api/v1/retention")).await;
+    let targets = json(get("/api/v1/targets")).await;
     let routing = json(get("/trefoil/api/v1/alertmanager")).await;
     let targets = &targets["data"]["activeTargets"];
     let is_copy = |row: &str| row.starts_with("prometheus_remote_storage") && row.contains("\"copy\"");
@@ -167,7 +167,8 @@ async fn start_with_sessions() -> (Server, Vec<String>) {
 #[tokio::test]
 async fn a_reloaded_server_behaves_as_a_restarted_one_for_each_setting() {
     let folder = tempfile::tempdir().unwrap();
-    let (mut changes, mut random) = (changes(folder.path()), Random(1));
+    let mut changes = changes(folder.path());
+    let mut random = Random(1);
     let covered = BTreeSet::from_iter(changes.iter().map(|keys| keys[0].0));
     assert_eq!(covered, BTreeSet::from_iter(server::RELOADED_KEYS.iter().copied()));
     let (reloaded, own_sessions) = start_with_sessions().await;
@@ -179,7 +180,8 @@ async fn a_reloaded_server_behaves_as_a_restarted_one_for_each_setting() {
     // Each step also takes back the change before it.
     random.shuffle(&mut changes);
     for change in changes {
-        let (name, keys) = (change[0].0, [base_keys(), change].concat());
+        let name = change[0].0;
+        let keys = [base_keys(), change].concat();
         restarted.kill();
         configure(&restarted, &keys);
         restarted.start().await;
@@ -187,8 +189,8 @@ async fn a_reloaded_server_behaves_as_a_restarted_one_for_each_setting() {
         let reload = request(&reloaded, Method::POST, "/-/reload").basic_auth("operator", Some("secret"));
         assert_eq!(text(reload).await, "", "{name}");
         wait_for(&format!("the same behaviour after a change of {name}"), async || {
-            let (found, wanted) =
-                (behaviour(&reloaded, &own_sessions).await, behaviour(&restarted, &sessions).await);
+            let found = behaviour(&reloaded, &own_sessions).await;
+            let wanted = behaviour(&restarted, &sessions).await;
             let differences = |other: &Value| -> Vec<String> {
                 let parts = found.as_object().unwrap().iter().filter(|(part, value)| other[*part] != **value);
                 parts.map(|(part, value)| format!("{part}: {value} instead of {}", other[part])).collect()
@@ -265,7 +267,8 @@ async fn the_file_is_followed_an_invalid_one_changes_nothing_and_the_status_name
 
 #[tokio::test]
 async fn one_edit_removes_a_user_from_all_nodes_of_a_cluster() {
-    let (bucket, folder) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+    let bucket = tempfile::tempdir().unwrap();
+    let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("trefoil.yaml");
     let write = |users: Value| {
         let trefoil = json!({
@@ -291,7 +294,8 @@ async fn one_edit_removes_a_user_from_all_nodes_of_a_cluster() {
             vec![format!("--port={}", node.http_port), format!("--set=common.ring.instance_id={name}")];
         node.start().await;
     }
-    let (ann, bob) = (sign_in(&nodes[0], "ann").await.unwrap(), sign_in(&nodes[0], "bob").await.unwrap());
+    let ann = sign_in(&nodes[0], "ann").await.unwrap();
+    let bob = sign_in(&nodes[0], "bob").await.unwrap();
     let labels = async |node: &Server, cookie: &str| {
         status(request(node, Method::GET, "/loki/api/v1/labels").header("cookie", cookie)).await
     };
@@ -332,7 +336,8 @@ async fn stored_lines(server: &Server) -> u64 {
 
 #[tokio::test]
 async fn a_new_retention_waits_for_a_round_and_then_deletes_what_its_preview_has_shown() {
-    let (clock, mut server) = (TestClock::start(), Server::unconfigured());
+    let clock = TestClock::start();
+    let mut server = Server::unconfigured();
     let set = |server: &Server, retention: &str| {
         let limits = json!({"max_query_length": "0s"});
         let others = [("trefoil.audit_tenant", json!("")), ("limits_config", limits)];
@@ -360,7 +365,8 @@ async fn a_new_retention_waits_for_a_round_and_then_deletes_what_its_preview_has
         assert_eq!(stored_lines(&server).await, 6, "{retention}");
     }
     for (retention, remaining) in [("30d", 4), (size.as_str(), 2)] {
-        let (before, proposed) = (stored_lines(&server).await, retention_of_logs(&server, retention).await);
+        let before = stored_lines(&server).await;
+        let proposed = retention_of_logs(&server, retention).await;
         assert_eq!(proposed["expired"][0]["entries"], before - remaining, "{proposed}");
         in_force(proposed["retention"].as_str().unwrap()).await;
         assert_eq!(retention_of_logs(&server, "").await, proposed);

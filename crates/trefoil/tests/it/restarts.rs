@@ -83,7 +83,8 @@ async fn push_lines(server: &Server, names: &[&str]) -> Vec<u16> {
 #[tokio::test]
 async fn a_delta_that_is_retried_after_a_restart_counts_once() {
     let _clock = TestClock::start();
-    let (mut server, start_ns) = (Server::with_defaults(), now_ns() - 60 * SECOND_NS);
+    let mut server = Server::with_defaults();
+    let start_ns = now_ns() - 60 * SECOND_NS;
     server.start().await;
     for numbers in [[1, 2, 4], [4, 3, 2], [5, 3, 1]] {
         for number in numbers {
@@ -114,8 +115,10 @@ async fn established_streams_keep_their_place_after_a_restart_until_they_are_idl
 
 #[tokio::test]
 async fn all_nodes_continue_one_sum_and_keep_one_limit() {
-    let (clock, bucket) = (TestClock::start(), tempfile::tempdir().unwrap());
-    let (mut nodes, start_ns) = (start_cluster(bucket.path()).await, now_ns() - 60 * SECOND_NS);
+    let clock = TestClock::start();
+    let bucket = tempfile::tempdir().unwrap();
+    let mut nodes = start_cluster(bucket.path()).await;
+    let start_ns = now_ns() - 60 * SECOND_NS;
     // A collector that empties its queue sends each delta to another node, all at once, and repeats some.
     let pushes = (1..=12).chain(3..=7).zip(nodes.iter().cycle());
     futures_util::future::join_all(pushes.map(|(number, node)| send_deltas(node, start_ns, number))).await;
@@ -135,9 +138,10 @@ async fn all_nodes_continue_one_sum_and_keep_one_limit() {
 
 #[tokio::test]
 async fn all_nodes_tell_retries_from_new_spans_and_from_lines_that_a_rule_makes_equal() {
-    let (clock, bucket) = (TestClock::start(), tempfile::tempdir().unwrap());
-    let (nodes, second_ns) =
-        (start_cluster(bucket.path()).await, now_ns() / SECOND_NS * SECOND_NS - SECOND_NS);
+    let clock = TestClock::start();
+    let bucket = tempfile::tempdir().unwrap();
+    let nodes = start_cluster(bucket.path()).await;
+    let second_ns = now_ns() / SECOND_NS * SECOND_NS - SECOND_NS;
     for (number, node) in (1..=7).chain(1..=7).zip(nodes.iter().cycle()) {
         let values = json!([[second_ns.to_string(), format!("user {number}")]]);
         let body = json!({"streams": [{"stream": {"app": "shop"}, "values": values}]});
@@ -165,8 +169,8 @@ async fn all_nodes_tell_retries_from_new_spans_and_from_lines_that_a_rule_makes_
 #[tokio::test]
 async fn a_server_that_waits_for_its_bucket_ends_in_order() {
     let bucket = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let (directory, endpoint) =
-        (tempfile::tempdir().unwrap(), format!("http://{}", bucket.local_addr().unwrap()));
+    let directory = tempfile::tempdir().unwrap();
+    let endpoint = format!("http://{}", bucket.local_addr().unwrap());
     let s3 = json!({"endpoint": endpoint, "bucketnames": "data", "access_key_id": "key", "secret_access_key": "secret"});
     let config = json!({"common": {"path_prefix": directory.path().join("data"), "storage": {"s3": s3}}});
     std::fs::write(directory.path().join("trefoil.yaml"), config.to_string()).unwrap();
@@ -198,7 +202,8 @@ async fn status_has(server: &Server, text: &str) -> bool {
 
 #[tokio::test]
 async fn a_repeated_push_counts_once_in_span_metrics() {
-    let (mut server, start_ns) = (Server::with_defaults(), now_ns());
+    let mut server = Server::with_defaults();
+    let start_ns = now_ns();
     server.start().await;
     for number in [1, 2, 1, 3, 2, 2] {
         send_span(&server, number, start_ns).await;
@@ -211,7 +216,8 @@ async fn a_repeated_push_counts_once_in_span_metrics() {
 
 #[tokio::test]
 async fn late_spans_count_at_their_own_time_after_a_stop() {
-    let (mut server, past_ns) = (Server::with_defaults(), now_ns() - 3600 * SECOND_NS);
+    let mut server = Server::with_defaults();
+    let past_ns = now_ns() - 3600 * SECOND_NS;
     server.start().await;
     for number in [1, 2, 1, 3] {
         send_span(&server, number, past_ns).await;
@@ -254,7 +260,8 @@ async fn a_crash_loses_no_span_metrics_and_a_reboot_is_reported() {
             std::fs::write(server.dir().join("data/counting-spans"), "another boot").unwrap();
         }
         server.start().await;
-        let (query, expected) = ([("query", "traces_spanmetrics_calls_total")], numbers.count().to_string());
+        let query = [("query", "traces_spanmetrics_calls_total")];
+        let expected = numbers.count().to_string();
         wait_for("the counts of the journal", async || {
             let answer = server.get("/prometheus/api/v1/query", &query).await;
             (answer["result"][0]["value"][1] == expected.as_str()).then_some(())
@@ -266,7 +273,8 @@ async fn a_crash_loses_no_span_metrics_and_a_reboot_is_reported() {
 
 #[tokio::test]
 async fn an_invalid_rule_file_is_in_the_status() {
-    let (clock, mut server) = (TestClock::start(), Server::with_defaults());
+    let clock = TestClock::start();
+    let mut server = Server::with_defaults();
     let file = server.dir().join("rules.yaml");
     std::fs::write(&file, "groups: []").unwrap();
     server.add_config(&format!("rule_files: {}\n", json!([file])));
@@ -283,7 +291,8 @@ async fn an_invalid_rule_file_is_in_the_status() {
 
 #[tokio::test]
 async fn a_repaired_rule_file_does_not_hide_a_failed_reload() {
-    let (clock, mut server) = (TestClock::start(), Server::with_defaults());
+    let clock = TestClock::start();
+    let mut server = Server::with_defaults();
     let file = server.dir().join("rules.yaml");
     std::fs::write(&file, "groups: []").unwrap();
     server.add_config(&format!("rule_files: {}\ntrefoil: {{enable_lifecycle: true}}\n", json!([file])));

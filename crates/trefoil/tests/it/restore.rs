@@ -97,10 +97,13 @@ async fn start_cluster(bucket: &Path) -> [Server; 3] {
 
 #[tokio::test]
 async fn a_removed_tenant_returns_beside_its_newer_objects() {
-    let (clock, bucket) = (TestClock::start(), tempfile::tempdir().unwrap());
+    let clock = TestClock::start();
+    let bucket = tempfile::tempdir().unwrap();
     let nodes = start_cluster(bucket.path()).await;
     let callers = nodes.each_ref().map(|node| Caller::administrator(node, TENANT));
-    let (node, caller, folder) = (&nodes[0], &callers[0], &nodes[0].dir().join("backup"));
+    let node = &nodes[0];
+    let caller = &callers[0];
+    let folder = &nodes[0].dir().join("backup");
     node.push_as(TENANT, "old line").await;
     fill(caller).await;
     wait_for("the stored metadata", async || bucket.path().join("metadata/metrics").join(TENANT).is_dir())
@@ -173,7 +176,8 @@ async fn a_server_on_a_backup_pages_nobody_unless_it_replaces_the_old_one() {
 #[tokio::test]
 async fn a_restored_copy_pages_nobody_until_it_is_told_to() {
     let clock = TestClock::start();
-    let (mut old, mut copy) = (Server::with_defaults(), Server::with_defaults());
+    let mut old = Server::with_defaults();
+    let mut copy = Server::with_defaults();
     old.start().await;
     let rules = objects::rule_group("pager", &json!([{"alert": "Always", "expr": "vector(1)"}]));
     Caller::administrator(&old, "fake").send_all([rules]).await;

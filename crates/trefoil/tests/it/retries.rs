@@ -70,7 +70,8 @@ impl Row {
 fn each_changing_route_has_a_row() {
     let rows = Vec::from_iter(section("calls").map(Row::parse));
     let exempt = Vec::from_iter(section("exempt").flat_map(expand));
-    let (mut missing, mut is_for_readers) = (Vec::new(), false);
+    let mut missing = Vec::new();
+    let mut is_for_readers = false;
     for line in lines(ACCESS) {
         if line.starts_with('[') {
             is_for_readers = line.contains("read-token");
@@ -183,7 +184,8 @@ async fn a_second_call_changes_nothing() {
         .map(|line| json!([now_ns().to_string(), line]));
     let push = json!({"streams": [{"stream": {"service_name": "shop"}, "values": errors}]});
     caller.text(&Call::post("/loki/api/v1/push", &push)).await;
-    let (mut id, mut problems) = (String::new(), Vec::new());
+    let mut id = String::new();
+    let mut problems = Vec::new();
     let mut before = objects(&caller).await;
     for line in section("calls") {
         let row = Row::parse(&filled(line, &caller, &id).await);
@@ -237,7 +239,8 @@ async fn the_retry_of_a_failed_call_keeps_the_name_that_the_server_has_chosen() 
             let list = caller.json(&Call::get(list)).await;
             list.get("tokens").unwrap_or(&list).as_array().unwrap().len()
         };
-        let (before, call) = (count().await, Call::post(path, &body));
+        let before = count().await;
+        let call = Call::post(path, &body);
         store.fail_after_put(object);
         assert!(caller.send(&call).await.0 >= 500, "{path}");
         store.set_down(false);

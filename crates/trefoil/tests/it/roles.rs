@@ -56,7 +56,8 @@ async fn changed_bindings_are_checked_and_changed_masks_need_a_restart() {
     let mut server = Server::with_tokens(SETTINGS, "");
     server.start().await;
     assert_eq!(server.admin().send(Method::POST, "/-/reload", String::new()).await.0, 200);
-    let (file, text) = (server.config(), std::fs::read_to_string(server.config()).unwrap());
+    let file = server.config();
+    let text = std::fs::read_to_string(server.config()).unwrap();
     std::fs::write(&file, text.replace("[email]", "[email], fields: [user]")).unwrap();
     let (status, error) = server.admin().send(Method::POST, "/-/reload", String::new()).await;
     assert!(status >= 400 && error.contains("trefoil.hidden_fields; restart"), "{status} {error}");

@@ -64,7 +64,8 @@ async fn long_lists_are_complete_and_say_what_is_truncated() {
     let all = server.get("/trefoil/api/v1/rules", &[]).await;
     let group = &all["groups"][2];
     assert_eq!((&group["source"], &group["definition"]["rules"][0]), (&json!("prometheus"), &rule));
-    let (status, recording) = (&group["rules"][0], &group["rules"][1]);
+    let status = &group["rules"][0];
+    let recording = &group["rules"][1];
     assert_eq!(
         (&status["health"], &recording["name"], &recording["alerts"]),
         (&json!("ok"), &json!("c"), &Value::Null)
@@ -96,6 +97,7 @@ async fn the_first_list_after_a_start_has_all_groups_of_the_files_or_a_warning()
     server.start().await;
     let answer = reqwest::get(format!("{}/prometheus/api/v1/rules", server.url())).await.unwrap();
     let list: Value = serde_json::from_str(&answer.text().await.unwrap()).unwrap();
-    let (listed, warnings) = (list["data"]["groups"].as_array().unwrap().len(), list["warnings"].to_string());
+    let listed = list["data"]["groups"].as_array().unwrap().len();
+    let warnings = list["warnings"].to_string();
     assert!(listed == GROUPS || warnings.contains("has not loaded all rule groups"), "{listed} groups");
 }

@@ -56,7 +56,8 @@ async fn tools_manage_rules() {
 
 #[tokio::test]
 async fn mimirtool_manages_the_alertmanager() {
-    let (server, tool) = (start("alertmanager: {enable_api: true}\n").await, "mimirtool/2.14.1 linux/amd64");
+    let server = start("alertmanager: {enable_api: true}\n").await;
+    let tool = "mimirtool/2.14.1 linux/amd64";
     let path = "/api/v1/alerts";
     assert_eq!(send(&server, tool, Method::GET, path, "").await.0, 404);
     let config = "template_files:\n    a.tmpl: '{{ define \"a\" }}{{ end }}'\nalertmanager_config: |\n    route:\n      \

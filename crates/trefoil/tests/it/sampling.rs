@@ -107,7 +107,9 @@ async fn references(server: &Server, metrics: &[&str]) -> Vec<Vec<String>> {
 
 /// Runs an agent with the receiver `otlp` and `processors`, which keep a tenth of 500 traces.
 async fn expect_references_to_open(mut otlp: Value, processors: Value, metrics: &[&str]) {
-    let (folder, mut server, [port]) = (tempfile::tempdir().unwrap(), Server::new(""), free_ports());
+    let folder = tempfile::tempdir().unwrap();
+    let mut server = Server::new("");
+    let [port] = free_ports();
     server.start().await;
     otlp["http_port"] = port.into();
     let config = json!({

@@ -87,7 +87,8 @@ async fn check_tools(url: &str) {
     let exception = "SQLException: Deadlock found";
     assert_eq!(json!([found["lines"], found["groups"][0]["exception"]]), json!([1, exception]), "{found}");
     let trace = tool("trace", json!({"id": TRACE})).await;
-    let (span, lines) = (&trace["spans"][0], trace["lines"].as_array().unwrap());
+    let span = &trace["spans"][0];
+    let lines = trace["lines"].as_array().unwrap();
     assert_eq!(json!([span["linkedTraces"], span["linkCount"]]), json!([[LINKED_TRACE], 1]));
     assert_eq!((lines.len(), &lines[0]["exception"]), (4, &json!(exception)));
     let count = tool("ask", json!({"query": "{} | count_over_time() by (name)"})).await;

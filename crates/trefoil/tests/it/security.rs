@@ -12,8 +12,9 @@ fn certificate(name: &str) -> String {
 /// Starts a server that requires certificates and tokens, without waiting for it.
 fn spawn_server() -> Server {
     let mut server = Server::unconfigured();
-    let (cert, key, ca) =
-        (certificate("server.pem"), certificate("server.key"), certificate("authority.pem"));
+    let cert = certificate("server.pem");
+    let key = certificate("server.key");
+    let ca = certificate("authority.pem");
     server.write_config(&format!(
         "server:\n  http_listen_address: 127.0.0.1\n  http_listen_port: {}\n  otlp_http_port: 0\n  \
          otlp_grpc_port: 0\n  http_tls_config: {{cert_file: {cert}, key_file: {key}, client_ca_file: {ca}, \

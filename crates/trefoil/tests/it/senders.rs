@@ -48,7 +48,8 @@ async fn replay(http: &reqwest::Client, server: &Server, head: &str, exchange: &
     let request = http.request(method.parse().unwrap(), format!("{}{path}", server.url()));
     let request = headers("> ").fold(request, |request, (name, value)| request.header(name, value));
     let answer = request.body(body(exchange)).send().await.unwrap();
-    let (status, found_headers) = (answer.status(), answer.headers().clone());
+    let status = answer.status();
+    let found_headers = answer.headers().clone();
     let text = answer.text().await.unwrap();
     let needed = values(exchange, "= ").next().unwrap();
     let (needed_status, needed_json) = needed.split_once(' ').unwrap_or((needed, ""));
@@ -66,7 +67,8 @@ async fn replay(http: &reqwest::Client, server: &Server, head: &str, exchange: &
 
 /// The log lines of the day from `start_ns`, each as its time, level, service and text.
 async fn stored(server: &Server, start_ns: i64, time: impl Fn(i64) -> String) -> Vec<String> {
-    let (start, end) = (start_ns.to_string(), (start_ns + DAY_NS).to_string());
+    let start = start_ns.to_string();
+    let end = (start_ns + DAY_NS).to_string();
     let params =
         [("query", r#"{service_name=~".+", job=""}"#), ("start", &start), ("end", &end), ("limit", "1000")];
     let data = server.get("/loki/api/v1/query_range", &params).await;
@@ -95,10 +97,12 @@ async fn each_sender_gets_the_answers_that_it_needs_and_its_lines_are_stored_onc
     let mut files: Vec<_> = files.map(|entry| entry.unwrap().path()).collect();
     files.sort();
     assert!(files.len() >= 10, "{files:?}");
-    let (http, mut failures, mut expected) = (http_client(), Vec::new(), Vec::new());
+    let http = http_client();
+    let mut failures = Vec::new();
+    let mut expected = Vec::new();
     for file in files {
-        let (name, recording) =
-            (file.file_name().unwrap().display(), std::fs::read_to_string(&file).unwrap());
+        let name = file.file_name().unwrap().display();
+        let recording = std::fs::read_to_string(&file).unwrap();
         let blocks: Vec<&str> = recording.split("\n\n").collect();
         let [head, exchanges @ .., lines] = &blocks[..] else { panic!("{name} has too few blocks") };
         for exchange in exchanges {

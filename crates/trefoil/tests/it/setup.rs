@@ -77,8 +77,10 @@ async fn three_commands_give_a_server_with_tls_and_tokens_and_an_agent_that_send
     }
 
     // Another user has neither the certificate nor a token until the printed login.
-    let (laptop, login) = (tempfile::tempdir().unwrap(), &printed(&output, "trefoil login")[1..]);
-    let (laptop, url) = (laptop.path(), login[2]);
+    let laptop = tempfile::tempdir().unwrap();
+    let login = &printed(&output, "trefoil login")[1..];
+    let laptop = laptop.path();
+    let url = login[2];
     assert!(failure(&mut command(laptop, &["labels", "--addr", url])).contains("--ca-cert"));
     assert!(failure(&mut command(laptop, &["labels", "--addr", &server.url()])).contains("https://"));
     let labels = || command(laptop, &["labels"]);
@@ -153,7 +155,8 @@ async fn an_existing_file_keeps_its_settings_and_a_wrong_choice_changes_nothing(
 
 #[tokio::test]
 async fn a_container_finds_the_setup_in_its_volume() {
-    let (mut server, image) = (new_server(), tempfile::tempdir().unwrap());
+    let mut server = new_server();
+    let image = tempfile::tempdir().unwrap();
     let file = image.path().join("trefoil.yaml").display().to_string();
     std::fs::write(&file, format!("common: {{path_prefix: {}}}", server.dir().display())).unwrap();
     let in_image = |args: &[&str]| {
@@ -177,12 +180,14 @@ async fn a_container_finds_the_setup_in_its_volume() {
 async fn a_browser_signs_in_with_only_a_token() {
     let mut server = Server::with_tokens("", "ruler: {external_url: 'https://grafana.example/grafana'}");
     server.start().await;
-    let (http, url) = (crate::harness::http_client(), server.url());
+    let http = crate::harness::http_client();
+    let url = server.url();
     let request = |method: &str, path: &str, cookie: &str| {
         let request = http.request(method.parse().unwrap(), format!("{url}{path}"));
         request.header("user-agent", "Mozilla/5.0").header("cookie", cookie)
     };
-    let (session, labels) = ("/trefoil/api/v1/session", "/loki/api/v1/labels");
+    let session = "/trefoil/api/v1/session";
+    let labels = "/loki/api/v1/labels";
     assert_eq!(request("GET", "/ui/logs", "").send().await.unwrap().status(), 200);
     let rejection = request("GET", labels, "").send().await.unwrap();
     assert_eq!(rejection.headers()["www-authenticate"], "Bearer realm=\"Trefoil\"", "no dialog opens");

@@ -52,7 +52,8 @@ async fn a_second_server_and_a_node_are_refused_before_they_change_anything() {
         objects.retain(|path| !path.starts_with(bucket.path().join("cluster/presence")));
         objects
     };
-    let (before, [port]) = (objects(), free_ports());
+    let before = objects();
+    let [port] = free_ports();
     for mut second in [
         single_server("staging", bucket.path()),
         Server::node("a", "all", bucket.path(), port, &[format!("127.0.0.1:{port}")]),

@@ -85,7 +85,9 @@ fn compare_logs(shop: &Shop, source: &str, mut entries: Vec<Entry>, differences:
     println!("{source}: {} entries for {} log calls", entries.len(), calls.len());
     // A short text can be a part of a longer one, and must not take its entry.
     calls.sort_by_key(|call| Reverse(call.text.len()));
-    let (mut missing, mut lost_errors, mut false_errors) = (Vec::new(), Vec::new(), Vec::new());
+    let mut missing = Vec::new();
+    let mut lost_errors = Vec::new();
+    let mut false_errors = Vec::new();
     for call in calls {
         let is_own = |entry: &Entry| entry.text.contains(&call.text) && has_time_of(call, entry);
         let Some(entry) = entries.iter().position(is_own).map(|at| entries.remove(at)) else {

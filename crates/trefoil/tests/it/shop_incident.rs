@@ -25,7 +25,8 @@ pub async fn send(method: Method, url: &str, token: &str, body: &Value) -> (u16,
     let request = http_client().request(method, url).bearer_auth(token);
     let answer =
         request.header("content-type", "application/json").body(body.to_string()).send().await.unwrap();
-    let (status, text) = (answer.status().as_u16(), answer.text().await.unwrap());
+    let status = answer.status().as_u16();
+    let text = answer.text().await.unwrap();
     (status, serde_json::from_str(&text).unwrap_or(Value::String(text)))
 }
 

@@ -72,7 +72,8 @@ impl Browser {
 
     async fn json(&self, server: &Server, call: &str, body: Value) -> Value {
         let response = self.send(server, call, body).await;
-        let (status, text) = (response.status(), response.text().await.unwrap());
+        let status = response.status();
+        let text = response.text().await.unwrap();
         assert_eq!(status, 200, "{call}: {text}");
         serde_json::from_str(&text).unwrap()
     }
@@ -106,8 +107,9 @@ async fn a_session_ends_after_a_week() {
 async fn each_call_of_sign_in_admits_only_its_callers_and_is_audited() {
     let server = &start(|_| {}).await;
     let operator = server.admin();
-    let (nobody, editor, admin) =
-        (Browser::default(), Browser::of(server, "shop-editor").await, Browser::of(server, "admin").await);
+    let nobody = Browser::default();
+    let editor = Browser::of(server, "shop-editor").await;
+    let admin = Browser::of(server, "admin").await;
     assert_eq!(
         nobody.send(server, "POST session", json!({"user": "admin", "password": "guess"})).await.status(),
         401
@@ -169,7 +171,8 @@ async fn a_server_starts_without_its_provider_and_tells_each_client_how_to_sign_
         sign_in["oidc"] =
             json!({"issuer": issuer, "client_id": "trefoil", "access_token_audiences": ["api"]});
     });
-    let (server, nobody) = (&server.await, Browser::default());
+    let server = &server.await;
+    let nobody = Browser::default();
     assert_eq!(nobody.status(server, "GET oidc/start").await, 503);
     assert_eq!(nobody.status(server, "GET oidc/callback?code=a&state=b").await, 400);
     let admin = Browser::of(server, "admin").await;
@@ -249,7 +252,8 @@ async fn login_stores_a_token_for_one_address_and_logout_revokes_it() {
         command
     };
     let succeeds = |name: &str, url: &str| command(name, url).output().unwrap().status.success();
-    let (url, editor) = (server.url(), Browser::of(server, "shop-editor").await);
+    let url = server.url();
+    let editor = Browser::of(server, "shop-editor").await;
     assert!(!succeeds("labels", &url));
     let mut login = command("login", &url).spawn().unwrap();
     let mut lines = BufReader::new(login.stdout.take().unwrap()).lines().map(Result::unwrap);
@@ -290,7 +294,8 @@ async fn an_open_server_says_so_and_a_half_configured_one_fails_the_check() {
 #[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 async fn cookies_and_proxy_headers_stay_on_the_main_port_and_out_of_caches() {
     // `zipkin` is never started: it stands for the second port of the server.
-    let ((sign_in, bindings), zipkin) = (settings(), Server::unconfigured());
+    let (sign_in, bindings) = settings();
+    let zipkin = Server::unconfigured();
     let receivers = json!({"receivers": {"zipkin": {"endpoint": format!("127.0.0.1:{}", zipkin.http_port)}}});
     let mut server = Server::with_tokens(
         &format!("sign_in: {sign_in}, role_bindings: {bindings}"),

@@ -20,7 +20,8 @@ fn send_signals(protocol: &str, url: &str, service: &str) -> String {
 async fn get_tempo(server: &Server, path: &str, params: &[(&str, &str)]) -> Value {
     let request = http_client().get(format!("{}/tempo/api{path}", server.url())).query(params);
     let answer = request.send().await.unwrap();
-    let (status, text) = (answer.status(), answer.text().await.unwrap());
+    let status = answer.status();
+    let text = answer.text().await.unwrap();
     assert_eq!(status, 200, "{path} {params:?}: {text}");
     serde_json::from_str(&text).unwrap()
 }

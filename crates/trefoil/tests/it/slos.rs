@@ -98,7 +98,8 @@ async fn check(ruler: &Server, distributors: &[&Server]) {
     for node in distributors {
         assert!(push(node, "shop", &durations()).await);
     }
-    let (expected, requests) = (burn_rates(), durations().len() * distributors.len());
+    let expected = burn_rates();
+    let requests = durations().len() * distributors.len();
     loop {
         let counted = value(ruler, "sum(traces_slo_requests_total{service='shop'})").await;
         let found = alert_values(ruler).await;
@@ -125,7 +126,8 @@ async fn burn_rates_equal_those_of_the_spans() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_distributor_without_the_rule_file_counts_for_its_slos() {
-    let (bucket, join) = (tempfile::tempdir().unwrap(), ["bucket".to_owned()]);
+    let bucket = tempfile::tempdir().unwrap();
+    let join = ["bucket".to_owned()];
     let mut ruler = node("a", "all", bucket.path(), &join);
     let mut distributor = node("b", "distributor", bucket.path(), &join);
     ruler.start().await;

@@ -56,7 +56,8 @@ async fn send(server: &Server, flush: u32) {
     )
     .await;
     let span = |pod: u32| {
-        let (trace_id, span_id) = (format!("{:016x}{:016x}", flush + 1, pod), format!("{:016x}", pod + 1));
+        let trace_id = format!("{:016x}{:016x}", flush + 1, pod);
+        let span_id = format!("{:016x}", pod + 1);
         json!([{"traceId": trace_id, "spanId": span_id, "name": "order", "kind": 2, "startTimeUnixNano": start, "endTimeUnixNano": end}])
     };
     post(server, "/v1/traces", json!({"resourceSpans": resources("scopeSpans", "spans", &span)})).await;
@@ -67,7 +68,8 @@ async fn send(server: &Server, flush: u32) {
 async fn live_bytes_level_off_over_ten_days_of_flushes() {
     let (name, value) = TUNABLES;
     assert!(std::env::var(name).is_ok_and(|set| set == value), "run this test with {name}={value}");
-    let (clock, mut server) = (TestClock::start(), Server::with_defaults());
+    let clock = TestClock::start();
+    let mut server = Server::with_defaults();
     server.add_config(
         "compactor: {retention_enabled: true}\n\
          limits_config: {retention_period: 24h, compactor_blocks_retention_period: 24h, block_retention: 24h}\n",

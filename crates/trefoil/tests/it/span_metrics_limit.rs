@@ -23,7 +23,8 @@ async fn push_span(server: &Server, name: &str) {
 #[tokio::test]
 async fn an_alert_fires_while_span_metrics_are_at_their_limit() {
     let clock = TestClock::start();
-    let (mut server, (webhook_url, mut notifications)) = (Server::with_defaults(), webhook().await);
+    let mut server = Server::with_defaults();
+    let (webhook_url, mut notifications) = webhook().await;
     server.add_config(&format!(
         "limits_config: {{metrics_generator_max_active_series: 19}}\nalertmanager: {{webhook_url: '{webhook_url}'}}\n"
     ));

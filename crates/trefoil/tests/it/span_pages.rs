@@ -35,7 +35,8 @@ fn spans(start_ns: i64, half: i64) -> Value {
 async fn overlapping_blocks_of_many_services_need_little_memory_and_list_all_tags() {
     let mut server = Server::with_limits("max_query_memory: 32MB");
     server.start().await;
-    let (client, start_ns) = (http_client(), now_ns() - 120 * SECOND_NS);
+    let client = http_client();
+    let start_ns = now_ns() - 120 * SECOND_NS;
     for half in 0..2 {
         let request = client.post(format!("{}/v1/traces", server.url()));
         let request =

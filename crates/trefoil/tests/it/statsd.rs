@@ -18,18 +18,21 @@ struct Setup {
 
 impl Setup {
     async fn start(interval: &str) -> Self {
-        let (mut server, [status, port]) = (Server::new(""), free_ports());
+        let mut server = Server::new("");
+        let [status, port] = free_ports();
         server.start().await;
         // A killed agent leaves such a file behind.
         UnixDatagram::bind(server.dir().join("socket")).unwrap();
-        let (address, folder) = (format!("127.0.0.1:{port}"), server.dir().join("agent"));
+        let address = format!("127.0.0.1:{port}");
+        let folder = server.dir().join("agent");
         let config = json!({
             "server": {"http_listen_address": "127.0.0.1", "http_listen_port": status},
             "clients": [{"url": server.url(), "batchwait": "10ms"}],
             "statsd": {"listen_udp": address, "listen_tcp": address, "listen_unixgram": "../socket", "interval": interval},
         });
         std::fs::create_dir(&folder).unwrap();
-        let (mut agent, reader) = (Agent::new(&config), Client::new(server.url(), "unused".to_owned()));
+        let mut agent = Agent::new(&config);
+        let reader = Client::new(server.url(), "unused".to_owned());
         agent.command.current_dir(folder);
         agent.spawn();
         let setup = Self { agent, server, reader, config, port };
@@ -62,7 +65,8 @@ impl Setup {
 #[tokio::test]
 async fn counters_and_connections_survive_a_reload_and_are_flushed_at_shutdown() {
     let mut setup = Setup::start("1h").await;
-    let (address, path) = (("127.0.0.1", setup.port), setup.server.dir().join("socket"));
+    let address = ("127.0.0.1", setup.port);
+    let path = setup.server.dir().join("socket");
     let mut connection = TcpStream::connect(address).unwrap();
     let mut send = |text: &[u8]| {
         connection.write_all(text).unwrap();

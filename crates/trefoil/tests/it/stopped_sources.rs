@@ -132,7 +132,8 @@ async fn rules_wait_for_span_metrics() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn rules_wait_for_a_scraper_until_its_node_is_forgotten() {
-    let (bucket, [closed_port]) = (tempfile::tempdir().unwrap(), free_ports());
+    let bucket = tempfile::tempdir().unwrap();
+    let [closed_port] = free_ports();
     let [mut ruler, mut edge] =
         nodes(bucket.path(), [("ruler", "ingester,querier,ruler,distributor"), ("edge", "distributor")]);
     for (node, job) in [(&ruler, "near"), (&edge, "far")] {
@@ -217,7 +218,8 @@ async fn take_over_pushgateway(is_copy_current: bool) {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs kcat"]
 async fn rules_wait_for_brokers_but_not_for_a_quiet_topic() {
-    let (broker, mut server) = (Broker::mock().await, Server::unconfigured());
+    let broker = Broker::mock().await;
+    let mut server = Server::unconfigured();
     let config = json!({
         "server": {"http_listen_address": "127.0.0.1", "http_listen_port": server.http_port, "otlp_http_port": 0, "otlp_grpc_port": 0},
         "common": {"path_prefix": server.data()},

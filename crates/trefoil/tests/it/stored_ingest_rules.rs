@@ -29,7 +29,8 @@ async fn post(node: &Server, path: &str, body: &'static str) -> Option<Value> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn rules_and_previews_hold_in_a_cluster_with_a_killed_node() {
-    let (bucket, ports) = (tempfile::tempdir().unwrap(), free_ports::<3>());
+    let bucket = tempfile::tempdir().unwrap();
+    let ports = free_ports::<3>();
     let join = ports.map(|port| format!("127.0.0.1:{port}"));
     let [mut a, mut b, mut c] =
         [0, 1, 2].map(|at| Server::node(["a", "b", "c"][at], "all", bucket.path(), ports[at], &join));
@@ -70,7 +71,8 @@ async fn only_admins_change_rules_and_each_change_is_audited() {
     let mut server =
         Server::with_tokens("audit_tenant: t", &format!("limits_config: {{ingest_rules: [{DROP}]}}"));
     server.start().await;
-    let (admin, other) = (server.member_of("t").await, server.member_of("other").await);
+    let admin = server.member_of("t").await;
+    let other = server.member_of("other").await;
     let editor = server
         .token(json!({"name": "editor", "tenants": ["t"], "permissions": ["read", "push", "rules"]}))
         .await;
@@ -126,7 +128,8 @@ async fn rules_are_read_as_windows_saves_them_and_previews_limit_their_size() {
 async fn a_slow_rule_does_not_hold_up_the_pushes_of_other_tenants() {
     let mut server = Server::with_tokens("threads: 1", "");
     server.start().await;
-    let (slow, other) = (server.member_of("slow").await, server.member_of("other").await);
+    let slow = server.member_of("slow").await;
+    let other = server.member_of("other").await;
     let stage = json!({"template": {"source": "a", "template": "{{ range until 100000 }}{{ end }}"}});
     let rule = json!({"name": "slow", "signal": "logs", "selector": "{}", "action": "parse", "stages": vec![stage; 1000]});
     expect(200, &slow, Method::POST, RULES, &rule.to_string()).await;

@@ -32,8 +32,10 @@ async fn create_monitors(cluster: &TestCluster, port: u16) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn every_node_tells_the_tenant_why_its_targets_are_down_or_missing() {
-    let (bucket, folder) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
-    let (cluster, [first_port, second_port, agent_port]) = (TestCluster::stand_in().await, free_ports());
+    let bucket = tempfile::tempdir().unwrap();
+    let folder = tempfile::tempdir().unwrap();
+    let cluster = TestCluster::stand_in().await;
+    let [first_port, second_port, agent_port] = free_ports();
     create_monitors(&cluster, agent_port).await;
     let join = [first_port, second_port].map(|port| format!("127.0.0.1:{port}"));
     let mut first = Server::node("first", "all", bucket.path(), first_port, &join);
@@ -91,7 +93,8 @@ async fn a_server_gets_targets_only_after_it_has_accepted_an_empty_report() {
     let address = listener.local_addr().unwrap().to_string();
     let app = axum::Router::new().route("/trefoil/api/v1/targets", axum::routing::post(answer));
     tokio::spawn(async { axum::serve(listener, app).await });
-    let (folder, [port]) = (tempfile::tempdir().unwrap(), free_ports());
+    let folder = tempfile::tempdir().unwrap();
+    let [port] = free_ports();
     let config = json!({
         "server": {"http_listen_address": "127.0.0.1", "http_listen_port": port, "log_level": "error"},
         "disk_buffer": {"directory": folder.path().join("outbox")},

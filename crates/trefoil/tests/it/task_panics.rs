@@ -37,7 +37,9 @@ async fn a_scrape_job_keeps_its_targets_when_it_restarts() {
     ));
     server.environment.push(("TREFOIL_TEST_PANIC", "scrape_job".to_owned()));
     server.start().await;
-    let (started, mut counts, mut panicked) = (Instant::now(), Vec::new(), None);
+    let started = Instant::now();
+    let mut counts = Vec::new();
+    let mut panicked = None;
     // The task restarts within one and a half seconds.
     while panicked.is_none_or(|at: Instant| at.elapsed() < Duration::from_secs(3)) {
         assert!(started.elapsed() < DEADLINE, "the task does not panic");
@@ -56,12 +58,14 @@ fn assert_ends_with_a_failure(task: &str, args: &[String]) -> String {
     let log = tempfile::NamedTempFile::new().unwrap();
     let mut command = std::process::Command::new(program());
     command.args(args).env("TREFOIL_TEST_PANIC", task).stdout(Stdio::null()).stderr(log.reopen().unwrap());
-    let (mut child, started) = (command.spawn().unwrap(), Instant::now());
+    let mut child = command.spawn().unwrap();
+    let started = Instant::now();
     while child.try_wait().unwrap().is_none() && started.elapsed() < DEADLINE {
         std::thread::sleep(Duration::from_millis(100));
     }
     let _ = child.kill();
-    let (status, log) = (child.wait().unwrap(), std::fs::read_to_string(log.path()).unwrap());
+    let status = child.wait().unwrap();
+    let log = std::fs::read_to_string(log.path()).unwrap();
     assert_eq!(status.code(), Some(1), "{log}");
     assert!(log.contains(&format!("trefoil: the task \"{task}\" panicked")), "{log}");
     log
@@ -80,7 +84,8 @@ fn a_server_ends_after_the_panic_of_a_needed_task() {
 
 #[test]
 fn an_agent_ends_after_the_panic_of_a_needed_task() {
-    let (dir, [port]) = (tempfile::tempdir().unwrap(), free_ports());
+    let dir = tempfile::tempdir().unwrap();
+    let [port] = free_ports();
     let folder = dir.path().display();
     let args = [
         "agent".to_owned(),

@@ -67,7 +67,8 @@ impl Caller {
             request = request.header("content-type", "application/json").body(body.to_string());
         }
         let answer = request.send().await.unwrap();
-        let (status, text) = (answer.status().as_u16(), answer.text().await.unwrap());
+        let status = answer.status().as_u16();
+        let text = answer.text().await.unwrap();
         (status, serde_json::from_str(&text).unwrap_or(Value::String(text)))
     }
 
@@ -259,7 +260,8 @@ async fn a_team_sees_the_same_with_and_without_the_other_and_after_a_restart() {
     check_changes_of_others(shop, bank, &silence_path).await;
 
     // Edits of an admin keep the policies.
-    let (mut edited, mut silence) = (group_of("shop"), admin.get(&silence_path).await);
+    let mut edited = group_of("shop");
+    let mut silence = admin.get(&silence_path).await;
     (edited["limit"], silence["matchers"][0]["value"]) = (9.into(), "E.+".into());
     admin.save(202, edited).await;
     admin.expect(200, Method::POST, SILENCES, silence).await;
@@ -363,7 +365,8 @@ async fn results_stay_inside_the_policy_and_texts_of_wider_rules_stay_outside() 
 
 #[tokio::test(flavor = "multi_thread")]
 async fn policies_move_between_nodes_with_their_rules_and_silences() {
-    let (bucket, ports) = (tempfile::tempdir().unwrap(), free_ports::<2>());
+    let bucket = tempfile::tempdir().unwrap();
+    let ports = free_ports::<2>();
     let join = ports.map(|port| format!("127.0.0.1:{port}"));
     let [mut a, mut b] = [("a", ports[0]), ("b", ports[1])].map(|(name, port)| {
         let node = Server::node(name, "all", bucket.path(), port, &join);

@@ -38,8 +38,8 @@ async fn push_sample(client: &Client, name: &str) {
 /// URL of a server for remote write, and all that it has received.
 async fn remote_server() -> (String, Arc<Mutex<String>>) {
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let (url, received) =
-        (format!("http://{}", listener.local_addr().unwrap()), Arc::<Mutex<String>>::default());
+    let url = format!("http://{}", listener.local_addr().unwrap());
+    let received = Arc::<Mutex<String>>::default();
     let written = received.clone();
     // Snappy leaves the first occurrence of a name as it is.
     let receive =

@@ -57,7 +57,8 @@ async fn wait_until_filled(node: &Server, tenant: &str) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_removed_tenant_leaves_all_nodes_and_can_start_anew() {
-    let (bucket, ports) = (tempfile::tempdir().unwrap(), free_ports::<3>());
+    let bucket = tempfile::tempdir().unwrap();
+    let ports = free_ports::<3>();
     let (webhook_url, _notifications) = webhook().await;
     let routes = json!({
         "route": {"receiver": "r", "group_wait": "0s", "group_interval": "1s"},

@@ -71,7 +71,8 @@ async fn spans_of_other_clients_are_stored_and_counted() {
         assert_eq!(trace["processes"]["p1"]["serviceName"], service, "{answer}");
         let spans = trace["spans"].as_array().unwrap();
         let named = |name: &str| spans.iter().find(|span| span["operationName"] == name).unwrap();
-        let (root, child) = (named("POST /order"), named("pay"));
+        let root = named("POST /order");
+        let child = named("pay");
         assert_eq!(child["references"][0]["spanID"], root["spanID"]);
         let tags = child["tags"].as_array().unwrap();
         for (key, kind, value) in [("currency", "string", json!("EUR")), ("error", "bool", json!(true))] {
@@ -109,7 +110,8 @@ async fn spans_of_the_sdk_for_node_are_stored() {
         let scope = &origin["scopeSpans"][0];
         assert_eq!(scope["scope"], json!({"name": "shop", "version": "1.2.3"}));
         let named = |name: &str| scope["spans"].as_array().unwrap().iter().find(|span| span["name"] == name);
-        let (root, child) = (named("POST /order").unwrap(), named("pay").unwrap());
+        let root = named("POST /order").unwrap();
+        let child = named("pay").unwrap();
         assert_eq!((&child["parentSpanId"], &child["kind"]), (&root["spanId"], &json!("SPAN_KIND_CLIENT")));
         assert_eq!(child["status"], json!({"message": "card refused", "code": "STATUS_CODE_ERROR"}));
         assert_eq!(child["events"][0]["name"], "retry");

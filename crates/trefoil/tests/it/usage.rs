@@ -108,7 +108,8 @@ async fn reads_are_told_apart_and_survive_a_restart() {
     server.terminate().await;
     server.start().await;
     // The state of the rule group is in the logs too, without a team. The number of its lines depends on timing.
-    let (mut services, mut teams) = (rows(&client, "").await, rows(&client, "by=team&unread=true").await);
+    let mut services = rows(&client, "").await;
+    let mut teams = rows(&client, "by=team&unread=true").await;
     services.retain(|row| !row.starts_with("trefoil "));
     teams.retain(|row| !row.starts_with(' '));
     assert_eq!(services, ["bank 2", "shop 2 query"]);
@@ -205,7 +206,8 @@ async fn proposals_are_valid_settings_and_recording_can_be_off() {
     let (mut server, client) =
         start("usage_record_reads: false", "compactor: {retention_enabled: true}").await;
     assert_eq!(get(&client, STATS).await["records"], json!([]));
-    let (mut retention, mut rules) = (Vec::new(), Vec::new());
+    let mut retention = Vec::new();
+    let mut rules = Vec::new();
     for params in ["", "by=pattern", "by=metric", "signal=metrics", "signal=traces&by=team"] {
         let report = get(&client, &format!("{USAGE}?service=bank&{params}")).await;
         assert!(report["readsSinceMs"].is_null());
@@ -229,7 +231,8 @@ async fn the_monthly_table_outlives_retention() {
     let compactor = "compactor: {retention_enabled: true, compaction_interval: 1s}";
     let mut server = Server::with_tokens("usage_save_interval: 1s", &format!("{compactor}\n"));
     server.start().await;
-    let (client, old_ns) = (server.member_of("acme").await, now_ns() - 3 * base::unit::DAY_NS);
+    let client = server.member_of("acme").await;
+    let old_ns = now_ns() - 3 * base::unit::DAY_NS;
     let push = json!({"streams": [{"stream": {"app": "shop", "team": "a"}, "values": [[old_ns.to_string(), "paid"]]}]});
     assert_eq!(client.send(Method::POST, "/loki/api/v1/push", push.to_string()).await.0, 204);
     assert_eq!(server.admin().send(Method::POST, "/flush", String::new()).await.0, 204);

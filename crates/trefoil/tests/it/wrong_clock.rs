@@ -40,7 +40,8 @@ async fn store_block(server: &Server, ahead_ns: i64) {
 
 /// The blocks of logs below `directory`. Calls of administrators add some, because they are audited.
 fn block_files(directory: &Path) -> Vec<PathBuf> {
-    let (mut paths, mut files) = (vec![directory.to_owned()], Vec::new());
+    let mut paths = vec![directory.to_owned()];
+    let mut files = Vec::new();
     while let Some(path) = paths.pop() {
         let name = path.to_string_lossy();
         if name.contains("/logs/") && name.ends_with(".block") {
@@ -201,11 +202,13 @@ async fn tokens_and_silences_expire_by_a_clock_that_is_not_confirmed() {
     let _clock = start_clock().await;
     let mut server = Server::with_tokens("", "");
     server.start().await;
-    let (start, end) = (rfc3339(now_ns()), rfc3339(now_ns() + HOUR_NS));
+    let start = rfc3339(now_ns());
+    let end = rfc3339(now_ns() + HOUR_NS);
     let guest = server
         .token(json!({"name": "guest", "tenants": ["fake"], "permissions": ["read"], "expires": end}))
         .await;
-    let (member, path) = (server.member_of("fake").await, "/alertmanager/api/v2/silences");
+    let member = server.member_of("fake").await;
+    let path = "/alertmanager/api/v2/silences";
     let matchers = json!([{"name": "app", "value": "shop", "isRegex": false}]);
     let silence = json!({"matchers": matchers, "startsAt": start, "endsAt": end, "createdBy": "test", "comment": "test"});
     assert_eq!(member.send(Method::POST, path, silence.to_string()).await.0, 200);
@@ -238,7 +241,8 @@ async fn a_full_disk_loses_blocks_that_are_newer_than_the_confirmed_time() {
 #[tokio::test]
 async fn nodes_confirm_and_contradict_each_other_and_hear_the_operator() {
     let clock = start_clock().await;
-    let (bucket, ports) = (tempfile::tempdir().unwrap(), free_ports::<3>());
+    let bucket = tempfile::tempdir().unwrap();
+    let ports = free_ports::<3>();
     let join = ports.map(|port| format!("127.0.0.1:{port}"));
     let node = |name, port| Server::node(name, "all", bucket.path(), port, &join);
     let mut nodes = [node("a", ports[0]), node("b", ports[1]), node("c", ports[2])];

@@ -100,7 +100,8 @@ impl Kernel {
     }
 
     fn report(&mut self, wake_at: Option<Duration>) {
-        let (outputs, syncs) = (std::mem::take(&mut self.sockets.outputs), std::mem::take(&mut self.syncs));
+        let outputs = std::mem::take(&mut self.sockets.outputs);
+        let syncs = std::mem::take(&mut self.syncs);
         let has_ended_sync = syncs.iter().any(|step| matches!(step, SyncStep::End(_)));
         let wake_at = if has_ended_sync { Some(self.now) } else { wake_at };
         or_exit(send(self.simulator.get_mut(), &Report { wake_at, outputs, syncs }));

@@ -49,7 +49,8 @@ impl Threads {
     /// Adds a thread, which must wait at its gate before it does anything else.
     pub fn add(&mut self) -> (ThreadId, Gate) {
         self.newest.0 += 1;
-        let (id, gate) = (self.newest, Gate::new());
+        let id = self.newest;
+        let gate = Gate::new();
         self.alive.push(Thread { id, gate, wait: None, deadline: None });
         (id, gate)
     }

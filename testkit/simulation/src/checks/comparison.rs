@@ -20,7 +20,8 @@ const KILL_DELAY_MAX_S: Second = 10;
 pub async fn run(world: &Rc<World>) {
     let mut team = Client::new(world, "sums", TEAM_TENANT);
     let mut limited = Client::new(world, "admissions", LIMITED_TENANT);
-    let (mut admitted, mut rejected) = (BTreeSet::new(), BTreeSet::new());
+    let mut admitted = BTreeSet::new();
+    let mut rejected = BTreeSet::new();
     for (round, time) in (0..).zip((WARM_UP..FAULTS_END).step_by(INTERVAL_S as usize)) {
         team.wait_for(time).await;
         // Some deltas overtake the one before them, and some are sent again although they were acknowledged.
@@ -81,7 +82,8 @@ fn check_span_count(world: &World, counted: usize) {
         let unstored = delivery.start.saturating_sub(KILL_DELAY_MAX_S)..=delivery.end + COLLECTION_MAX_S;
         stops.clone().any(|stop| unstored.contains(&stop.time.start))
     });
-    let (sent, at_risk) = (deliveries.len(), at_risk.count());
+    let sent = deliveries.len();
+    let at_risk = at_risk.count();
     if counted.abs_diff(sent) > at_risk {
         let text =
             format!("{counted} of {sent} spans are counted, and only {at_risk} arrived just before a stop");

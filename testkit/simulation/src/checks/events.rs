@@ -73,8 +73,11 @@ async fn set_up(client: &mut Client) -> bool {
 
 /// Sends a line or a span, which matches the rules in two of three cases.
 async fn send(client: &mut Client, number: u32) {
-    let (world, random) = (client.world.clone(), &mut client.random);
-    let (name, is_span, matches) = (format!("event-{number}"), random.bool(), random.u8(..3) > 0);
+    let world = client.world.clone();
+    let random = &mut client.random;
+    let name = format!("event-{number}");
+    let is_span = random.bool();
+    let matches = random.u8(..3) > 0;
     let age_max_s = AGES_MAX_S[random.usize(..AGES_MAX_S.len())];
     let age = seconds(random.u32(..age_max_s));
     let start = world.unix_time(world.now()) - age;
@@ -103,7 +106,8 @@ async fn send(client: &mut Client, number: u32) {
 
 /// Takes an alert about an event that `receiver` gets.
 pub fn note(world: &World, receiver: usize, alert: &Value) {
-    let (key, now) = ((text(&alert["labels"]["alertname"]), text(&alert["labels"]["name"])), world.now());
+    let key = (text(&alert["labels"]["alertname"]), text(&alert["labels"]["name"]));
+    let now = world.now();
     let mut events = world.events.borrow_mut();
     let Some(event) = events.get_mut(&key) else {
         return world.fail(Check::FalsePage, format!("{key:?} is paged, but no such event matches"));
@@ -125,7 +129,8 @@ pub fn note(world: &World, receiver: usize, alert: &Value) {
 }
 
 fn check(world: &World) {
-    let (history, settings) = (&world.history, &world.history.settings);
+    let history = &world.history;
+    let settings = &world.history.settings;
     // The rows or the rules may be gone.
     if history.may_have_lost_data(world.now()) || history.may_lose_objects() {
         return;

@@ -53,9 +53,12 @@ pub async fn run(world: &Rc<World>) {
 }
 
 async fn write(client: &mut Client) -> Ledger {
-    let (world, mut ledger, mut secrets) = (client.world.clone(), Ledger::default(), BTreeSet::new());
+    let world = client.world.clone();
+    let mut ledger = Ledger::default();
+    let mut secrets = BTreeSet::new();
     let time_of = |days_ago: u32| world.unix_time(0) + seconds(EXPIRY) - seconds(days_ago * DAY);
-    let (start, end) = (time_of(ARCHIVE_RETENTION_DAYS + 1), time_of(1) + seconds(1));
+    let start = time_of(ARCHIVE_RETENTION_DAYS + 1);
+    let end = time_of(1) + seconds(1);
     client.wait_for(WARM_UP / 2).await;
     let pin = json!({"startMs": start.as_millis(), "endMs": end.as_millis(), "logs": [format!("{{part=\"{PINNED}\"}}")]});
     let answer = client.deliver(&Request::post("/trefoil/api/v1/pins", pin)).await;
@@ -64,7 +67,8 @@ async fn write(client: &mut Client) -> Ledger {
     }
     for time in (WARM_UP..EXPIRY).step_by(PUSH_INTERVAL_S as usize) {
         client.wait_for(time).await;
-        let (days_ago, node) = (client.random.u32(1..=ARCHIVE_RETENTION_DAYS), client.any_node());
+        let days_ago = client.random.u32(1..=ARCHIVE_RETENTION_DAYS);
+        let node = client.any_node();
         let line = |part: u32| format!("part {part} of {days_ago} days ago, sent at {time} s");
         let streams =
             [PLAIN, PINNED, SECRET].map(|part| pushes::stream(part, time_of(days_ago), &line(part)));
@@ -87,7 +91,8 @@ async fn write(client: &mut Client) -> Ledger {
 }
 
 async fn check(client: &Client, node: NodeId, ledger: &Ledger) {
-    let (world, answer) = (&client.world, read(client, node).await);
+    let world = &client.world;
+    let answer = read(client, node).await;
     let lines = answer.values().concat();
     let found: BTreeSet<String> = lines.iter().cloned().collect();
     let fail = |problem: String| world.fail(Check::WrongRows, format!("old lines from {node} {problem}"));

@@ -10,7 +10,8 @@ use std::rc::Rc;
 const NOTICE_S: Second = 45;
 
 pub async fn run(world: &Rc<World>) {
-    let (history, mut client) = (&world.history, Client::new(world, "members", DEFAULT_TENANT));
+    let history = &world.history;
+    let mut client = Client::new(world, "members", DEFAULT_TENANT);
     let known_times =
         |fault: &Fault| (fault.time.start + NOTICE_S..fault.time.end - 1).step_by(MINUTE as usize);
     let watched = history.faults.iter().filter(|fault| history.is_cluster() && is_watched(history, fault));

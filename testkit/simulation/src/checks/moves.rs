@@ -16,7 +16,8 @@ pub async fn run(world: &Rc<World>) {
     let Some(fault) = history.faults.iter().find(|fault| matches!(fault.kind, FaultKind::Move { .. })) else {
         return;
     };
-    let (mut client, mut problem) = (Client::new(world, "move", DEFAULT_TENANT), None);
+    let mut client = Client::new(world, "move", DEFAULT_TENANT);
+    let mut problem = None;
     client.wait_for(fault.time.start).await;
     while world.now() < DEADLINE {
         // A reduced history may lack a restart of the rollout.

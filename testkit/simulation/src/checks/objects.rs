@@ -32,9 +32,11 @@ struct Object {
 }
 
 pub async fn run(world: &Rc<World>) {
-    let (mut client, mut objects) = (Client::new(world, "objects", TEAM_TENANT), Vec::<Object>::new());
+    let mut client = Client::new(world, "objects", TEAM_TENANT);
+    let mut objects = Vec::<Object>::new();
     for time in (WARM_UP..FAULTS_END).step_by(CHANGE_INTERVAL_S as usize) {
-        let (delay_s, node) = (client.random.u32(..CHANGE_INTERVAL_S), client.any_node());
+        let delay_s = client.random.u32(..CHANGE_INTERVAL_S);
+        let node = client.any_node();
         client.wait_for(time + delay_s).await;
         client.random.shuffle(&mut objects);
         // A server that cannot reach the bucket answers from its local copy, which may be old.
@@ -75,7 +77,8 @@ async fn create(client: &Client, node: NodeId, kind: Kind, name: String) -> Opti
             json!({"name": name, "tenants": [TEAM_TENANT], "permissions": ["read"]}),
         ),
     };
-    let (world, answer) = (&client.world, client.send(node, &request).await);
+    let world = &client.world;
+    let answer = client.send(node, &request).await;
     if !answer.is_complete()
         && world.history.is_calm(world.now())
         && !world.history.may_have_lost_data(world.now())
@@ -99,7 +102,8 @@ async fn create(client: &Client, node: NodeId, kind: Kind, name: String) -> Opti
 }
 
 async fn check(client: &Client, node: NodeId, object: &Object) {
-    let (world, answer) = (&client.world, client.send(node, &object.read).await);
+    let world = &client.world;
+    let answer = client.send(node, &object.read).await;
     let Object { kind, name, changed_at, .. } = object;
     let history = &world.history;
     let exists = match answer.status {

@@ -41,7 +41,8 @@ struct Receivers {
 
 pub async fn run(world: &Rc<World>) {
     let receivers = Rc::new(Receivers::new(world));
-    let (served, delay) = (receivers.clone(), seconds(world.history.settings.receiver_delay_s));
+    let served = receivers.clone();
+    let delay = seconds(world.history.settings.receiver_delay_s);
     http::serve(
         world,
         Host::Receivers,
@@ -77,7 +78,8 @@ impl Receivers {
     }
 
     fn receive(&self, sender: Host, body: &[u8]) -> StatusCode {
-        let (history, now) = (&self.world.history, self.world.now());
+        let history = &self.world.history;
+        let now = self.world.now();
         if history.faults_at(now).any(|fault| *fault == FaultKind::ReceiversDown) {
             return StatusCode::SERVICE_UNAVAILABLE;
         }
@@ -120,7 +122,8 @@ impl Receivers {
     fn check_repetition(&self, receiver: ReceiverIndex, message: &Value) {
         let alerts =
             items(&message["alerts"]).flat_map(|alert| [text(&alert["fingerprint"]), text(&alert["status"])]);
-        let (alerts, mut group) = (String::from_iter(alerts), text(&message["groupKey"]));
+        let alerts = String::from_iter(alerts);
+        let mut group = text(&message["groupKey"]);
         // Each tenant has this alert with the same labels, and the tenants share the receivers.
         let first = &message["alerts"][0];
         if BuiltIn::named(&text(&first["labels"]["alertname"])) == Some(BuiltIn::Undelivered) {
@@ -138,8 +141,10 @@ impl Receivers {
 
     /// A built-in alert begins only near its cause. The check of recovery makes sure that it ends.
     fn check_built_in(&self, receiver: ReceiverIndex, kind: BuiltIn, alert: &Value) {
-        let (key, mut firing) = ((receiver, text(&alert["fingerprint"])), self.firing_built_ins.borrow_mut());
-        let (name, status) = (text(&alert["labels"]["alertname"]), text(&alert["status"]));
+        let key = (receiver, text(&alert["fingerprint"]));
+        let mut firing = self.firing_built_ins.borrow_mut();
+        let name = text(&alert["labels"]["alertname"]);
+        let status = text(&alert["status"]);
         self.built_in_pages.borrow_mut().extend((receiver == 0).then(|| Page {
             time: self.world.now(),
             kind,
@@ -160,7 +165,8 @@ impl Receivers {
     }
 
     fn check_lasting_faults(&self) {
-        let (history, pages) = (&self.world.history, self.built_in_pages.borrow());
+        let history = &self.world.history;
+        let pages = self.built_in_pages.borrow();
         for violation in history.faults.iter().filter_map(|fault| lasting::check(history, fault, &pages)) {
             self.world.report(violation);
         }
@@ -168,7 +174,8 @@ impl Receivers {
 
     /// The time in which a fault is near a message that arrives now. After the fault has settled, the message may wait for its group.
     fn recent_time(&self, receiver: ReceiverIndex) -> Range<Second> {
-        let (interval_s, now) = (self.world.history.settings.group_intervals_s[receiver], self.world.now());
+        let interval_s = self.world.history.settings.group_intervals_s[receiver];
+        let now = self.world.now();
         now.saturating_sub(SETTLING_S + interval_s)..now
     }
 
@@ -242,7 +249,8 @@ impl Receivers {
     }
 
     fn delay_max_s(&self, receiver: ReceiverIndex, replica: Replica, start: Second) -> Second {
-        let (history, settings) = (&self.world.history, &self.world.history.settings);
+        let history = &self.world.history;
+        let settings = &self.world.history.settings;
         // A new rule group is found within a minute.
         let poll_s = (WARM_UP + MINUTE).saturating_sub(start);
         let detection_s =
@@ -267,7 +275,8 @@ impl Receivers {
     }
 
     fn must_page(&self, service: Service, time: Range<Second>) -> bool {
-        let (history, is_pushed) = (&self.world.history, !service.is_scraped());
+        let history = &self.world.history;
+        let is_pushed = !service.is_scraped();
         self.is_visible(service, time.end)
             && history.must_page(time.clone(), |node| is_pushed || node.scrapes)
             && history

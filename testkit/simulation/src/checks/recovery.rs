@@ -30,7 +30,8 @@ pub async fn run(world: &Rc<World>) {
 async fn promises_to_survive(client: &mut Client, loss: &Fault) -> bool {
     // The others may be dead.
     let node = loss.node().unwrap_or_else(|| client.any_node());
-    let (world, time) = (&client.world, loss.time.start);
+    let world = &client.world;
+    let time = loss.time.start;
     world.sleep_until(time - 1).await;
     let status = client.send(node, &Request::get("/cluster/status")).await.json();
     let new_faults =

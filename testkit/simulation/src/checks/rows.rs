@@ -47,7 +47,8 @@ async fn write(world: &Rc<World>, signal: Signal, ledger: &RefCell<Ledger>) {
     for time in (WARM_UP / 2..END - 4 * MINUTE).step_by(PUSH_INTERVAL_S as usize) {
         let delay_s = client.random.u32(..PUSH_INTERVAL_S);
         client.wait_for(time + delay_s).await;
-        let (rows, at) = (time..time + STREAM_COUNT, world.unix_time(time));
+        let rows = time..time + STREAM_COUNT;
+        let at = world.unix_time(time);
         ledger.borrow_mut().sent.extend(rows.clone());
         let request = match signal {
             Signal::Lines => {
@@ -82,7 +83,8 @@ impl Reader<'_> {
     /// Reads at random times, and soon after each fault begins or ends.
     async fn read_now_and_then(&mut self) {
         let world = self.client.world.clone();
-        let (history, random) = (&world.history, &mut self.client.random);
+        let history = &world.history;
+        let random = &mut self.client.random;
         let changes: BTreeSet<Second> =
             history.faults.iter().flat_map(|fault| [fault.time.start, fault.time.end]).collect();
         let mut times: BTreeSet<Second> = (0..10).map(|_| random.u32(WARM_UP..END)).collect();

@@ -27,7 +27,8 @@ const LOST_COUNT_MAX: Second = 2;
 const SPARE: &str = "broken{service=\"Database\",replica=\"spare\"} 0\n";
 
 pub fn serve(world: &Rc<World>) {
-    let (served, collected_at) = (world.clone(), Cell::default());
+    let served = world.clone();
+    let collected_at = Cell::default();
     let answer = move |_, request: hyper::Request<Bytes>| match Replica::exporters()
         .find(|replica| request.uri().path() == format!("/{replica}"))
     {
@@ -73,7 +74,8 @@ fn exporter(world: &World, replica: Replica, collected_at: &Cell<Duration>) -> R
 pub async fn check(world: &Rc<World>) {
     world.sleep_until(END).await;
     let answer = Client::new(world, "scrapes", DEFAULT_TENANT).deliver(&Request::samples(world, "up")).await;
-    let (history, result) = (&world.history, answer.json());
+    let history = &world.history;
+    let result = answer.json();
     let all = Vec::from_iter(items(&result["data"]["result"]));
     if all.len() <= Replica::exporters().count() && !world.may_have_lost_rows.get() {
         world.fail(Check::Unavailable, format!("only {} targets have scrapes; {answer}", all.len()));
@@ -81,7 +83,8 @@ pub async fn check(world: &Rc<World>) {
     // A fault may shift the schedule when it begins and when it ends.
     let count_max = (END / SCRAPE_INTERVAL_S) as usize + 2 * (history.faults.len() + 1);
     for series in all {
-        let (name, samples) = (text(&series["metric"]["instance"]), items(&series["values"]));
+        let name = text(&series["metric"]["instance"]);
+        let samples = items(&series["values"]);
         let times =
             Vec::from_iter(samples.filter_map(|sample| sample[0].as_f64()).map(Duration::from_secs_f64));
         if times.len() > count_max {

@@ -148,7 +148,8 @@ impl History {
         families.extend(self.settings.has_object_store.then_some(Family::Throttle));
         let of_clusters = [Family::Kill, Family::PowerCut, Family::Pause, Family::WrongClock];
         families.extend(of_clusters.into_iter().filter(|_| self.is_cluster()));
-        let (family, start) = (pick(random, &families), random.u32(WARM_UP..3 * MINUTE));
+        let family = pick(random, &families);
+        let start = random.u32(WARM_UP..3 * MINUTE);
         let kind = match self.faults.iter().find(|fault| fault.shortens_retention()) {
             Some(fault) => fault.kind.clone(),
             None if family == Family::Throttle => FaultKind::Throttle { prefix: String::new(), percent: 100 },
@@ -173,7 +174,8 @@ impl History {
 
     /// Returns the time at which it gives up.
     fn add_second_installation(&mut self, random: &mut Rng, earliest: Second) -> Second {
-        let (start, blind_s) = (earliest + random.u32(..3 * MINUTE), pick(random, &[0, 0, 20, MINUTE]));
+        let start = earliest + random.u32(..3 * MINUTE);
+        let blind_s = pick(random, &[0, 0, 20, MINUTE]);
         let time = start..start + blind_s + 3 * MINUTE;
         // Only an installation that shows itself in the bucket keeps another one out.
         let can_hide = |fault: &Fault| match fault.kind {
@@ -209,8 +211,9 @@ impl History {
 
     /// All ingesters but one die in turn, each when the rows of the one before are in blocks. The last one often loses its disk.
     fn successive_deaths(&self, random: &mut Rng) -> Vec<Fault> {
-        let (mut ingesters, mut faults, mut start) =
-            (self.with_role(Role::Ingester, random), Vec::new(), WARM_UP);
+        let mut ingesters = self.with_role(Role::Ingester, random);
+        let mut faults = Vec::new();
+        let mut start = WARM_UP;
         let last = ingesters.pop();
         for node in ingesters {
             start += random.u32(40..80);
@@ -233,7 +236,8 @@ impl History {
 
     /// Pages are due only when a fault has lasted for minutes without any other, which a mix of faults rarely leaves time for.
     fn lasting_link_fault(&self, random: &mut Rng) -> Fault {
-        let (peers, receivers) = (Family::PeerLink, Family::LinkTo(Host::Receivers));
+        let peers = Family::PeerLink;
+        let receivers = Family::LinkTo(Host::Receivers);
         let family = pick(random, &[peers, peers, peers, receivers, receivers, Family::LinkTo(Host::Bucket)]);
         let start = random.u32(WARM_UP..3 * MINUTE);
         Fault { time: start..FAULTS_END, kind: self.fault_kind(random, family, start) }
@@ -263,7 +267,8 @@ impl History {
         if let Some(previous) = self.faults.last().filter(|_| chance(random, 30)) {
             start = (previous.time.end + random.u32(0..30) - 15).clamp(WARM_UP, FAULTS_END - length_s);
         }
-        let (time, kind) = (start..start + length_s, self.fault_kind(random, family, start));
+        let time = start..start + length_s;
+        let kind = self.fault_kind(random, family, start);
         let is_wrong_clock =
             |kind: &FaultKind| matches!(kind, FaultKind::Node(_, NodeFault::WrongClock { .. }));
         // With several wrong clocks, no node can know which are right.
@@ -327,7 +332,8 @@ impl History {
 }
 
 fn link_fault(random: &mut Rng) -> LinkFault {
-    let (ms, percent) = (pick(random, &[100, 700, 3000]), pick(random, &[5, 30, 100]));
+    let ms = pick(random, &[100, 700, 3000]);
+    let percent = pick(random, &[5, 30, 100]);
     pick(
         random,
         &[
@@ -343,8 +349,8 @@ fn link_fault(random: &mut Rng) -> LinkFault {
 fn nodes(random: &mut Rng) -> Vec<Node> {
     // A cluster costs so much more than one server that these few still take most of the time.
     let count = if chance(random, 27) { pick(random, &[3, 3, 3, 3, 4, 5]) } else { 1 };
-    let (role_percent, rule_file_percent) =
-        (pick(random, &[100, 100, 60]), pick(random, &[100, 100, 100, 100, 60]));
+    let role_percent = pick(random, &[100, 100, 60]);
+    let rule_file_percent = pick(random, &[100, 100, 100, 100, 60]);
     let scrape_percent = pick(random, &[0, 100, 100, 100]);
     let node = |_| Node {
         roles: Role::ALL.into_iter().filter(|_| chance(random, role_percent)).collect(),

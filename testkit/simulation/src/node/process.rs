@@ -112,7 +112,8 @@ impl Process {
         for output in outputs {
             match output {
                 Output::Connect { socket, to } => {
-                    let (server, replies) = (network::route(self.node, to), self.inbox.clone().sink(socket));
+                    let server = network::route(self.node, to);
+                    let replies = self.inbox.clone().sink(socket);
                     peers.insert(
                         socket,
                         network::connect(&self.world, Host::Node(self.node), server, to.port(), replies),

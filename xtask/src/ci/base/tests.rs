@@ -18,7 +18,8 @@ fn base(cache: &Folder, checkout: &Folder) -> String {
 #[test]
 #[ignore = "needs git"]
 fn local_work_is_compared_with_what_has_landed_also_in_a_clone_of_it() {
-    let (cache, origin) = (Folder::empty(), Folder::repository());
+    let cache = Folder::empty();
+    let origin = Folder::repository();
     origin.commit("old", 0);
     let landed = origin.commit("landed", 10);
     let work = clone_of(&origin);
@@ -38,7 +39,8 @@ fn local_work_is_compared_with_what_has_landed_also_in_a_clone_of_it() {
 #[test]
 #[ignore = "needs git"]
 fn a_new_clone_does_not_trust_its_own_commit() {
-    let (cache, origin) = (Folder::empty(), Folder::repository());
+    let cache = Folder::empty();
+    let origin = Folder::repository();
     let only = origin.commit("only", 0);
     assert!(CheckedCommits::new(&cache.0, &origin.0).base(None).err().unwrap().ends_with("pass --all"));
     let commits = [("old", 5), ("recent", 9), ("last", 10)].map(|(file, hour)| origin.commit(file, hour));

@@ -45,7 +45,8 @@ fn processes_that_a_step_leaves_behind_are_ended() {
     let pipe = folder.0.join("pipe");
     assert!(Command::new("mkfifo").arg(&pipe).status().unwrap().success());
     let mut job = start(&folder, &format!("exec >'{}'; (sleep 120; echo alive) &", pipe.display()), 600);
-    let (mut reader, mut text) = (File::open(&pipe).unwrap(), String::new());
+    let mut reader = File::open(&pipe).unwrap();
+    let mut text = String::new();
     assert_eq!(wait(&mut job).outcome, Outcome::Passed);
     drop(job);
     reader.read_to_string(&mut text).unwrap();

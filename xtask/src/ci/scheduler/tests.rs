@@ -48,7 +48,8 @@ fn a_failure_stops_only_the_steps_that_depend_on_it() {
 fn each_step_of_the_table_runs_or_is_reported_as_skipped_whichever_fails() {
     for failing in 0..=STEPS.len() {
         let mut scheduler = Scheduler::new(STEPS.iter().copied());
-        let (mut running, mut ended) = (start_all(&mut scheduler), 0);
+        let mut running = start_all(&mut scheduler);
+        let mut ended = 0;
         while let Some(index) = running.pop() {
             ended += 1 + scheduler.finish(index, index != failing).len();
             running.extend(start_all(&mut scheduler));

@@ -5,7 +5,9 @@ use std::time::{Duration, SystemTime};
 #[test]
 #[ignore = "needs git"]
 fn the_copy_follows_any_clone_and_keeps_the_times_of_equal_files() {
-    let (cache, first, second) = (Folder::empty(), Folder::repository(), Folder::repository());
+    let cache = Folder::empty();
+    let first = Folder::repository();
+    let second = Folder::repository();
     for (clone, version) in [(&first, "1"), (&second, "2")] {
         clone.write(".gitignore", "/target");
         clone.write("target/of-the-checkout", "");
@@ -18,8 +20,8 @@ fn the_copy_follows_any_clone_and_keeps_the_times_of_equal_files() {
     fs::remove_file(second.0.join("deleted")).unwrap();
 
     let copy = Workspace::update(&cache.0, &first.0).unwrap().folder;
-    let (revision, long_ago) =
-        (git::output(&copy, &["rev-parse", "HEAD"]), SystemTime::UNIX_EPOCH + Duration::from_hours(24));
+    let revision = git::output(&copy, &["rev-parse", "HEAD"]);
+    let long_ago = SystemTime::UNIX_EPOCH + Duration::from_hours(24);
     for file in ["equal", "changed"] {
         File::open(copy.join(file)).unwrap().set_modified(long_ago).unwrap();
     }

@@ -20,7 +20,8 @@ const COUNT: &str = "{ true } | count_over_time() by (name)";
 pub async fn measure_traces(contest: &Contest<'_>, (start, end): (i64, i64), spans: usize) -> Result<()> {
     let parameters = |text: &str, wanted_spans: usize, option: (&'static str, &str)| {
         let minutes = ((end - start) as usize / 60 * wanted_spans.min(spans)).div_ceil(spans) as i64;
-        let (start, end) = ((end - 60 * minutes).to_string(), end.to_string());
+        let start = (end - 60 * minutes).to_string();
+        let end = end.to_string();
         [("q", text.to_owned()), ("start", start), ("end", end), (option.0, option.1.to_owned())]
     };
 

@@ -79,7 +79,8 @@ pub async fn load(server: &Server, signal: Signal) -> Result<Vec<usize>> {
         (Signal::Span, Kind::Trefoil) => TRACES,
         (Signal::Span, _) => PEER_TRACES,
     };
-    let (end, mut counts) = (base::Clock::System.now_ns() / SECOND_NS / 15 * 15, Vec::new());
+    let end = base::Clock::System.now_ns() / SECOND_NS / 15 * 15;
+    let mut counts = Vec::new();
     for panel in panels {
         // Jaeger's times are in microseconds.
         let time = |seconds: i64| (seconds * if panel.path == JAEGER { 1_000_000 } else { 1 }).to_string();

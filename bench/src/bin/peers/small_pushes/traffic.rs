@@ -45,9 +45,11 @@ pub struct Schedule {
 
 impl Schedule {
     pub fn starting_now(duration: Duration) -> Self {
-        let (start_ns, seconds) = (base::Clock::System.now_ns(), duration.as_secs() as usize);
+        let start_ns = base::Clock::System.now_ns();
+        let seconds = duration.as_secs() as usize;
         let scrapes = Scrapes::in_requests_of(PUSH_SERIES, TARGETS, seconds.div_ceil(60), start_ns / MS_NS);
-        let (first_ns, count) = (start_ns - SPAN_AGE_NS, seconds * TRACES_PER_SECOND);
+        let first_ns = start_ns - SPAN_AGE_NS;
+        let count = seconds * TRACES_PER_SECOND;
         let traces =
             Traces::wide_in_pushes_of(PUSH_SPANS, first_ns, first_ns + seconds as i64 * SECOND_NS, count);
         Self { start: Instant::now(), duration, start_ns, scrapes, traces }
@@ -93,8 +95,9 @@ fn line_push(agent: usize, now_ns: i64, random: &mut Random) -> Bytes {
     let mut containers = Vec::new();
     for (number, (kind, lines)) in CONTAINERS.into_iter().enumerate() {
         let app = format!("app-{}", (agent * CONTAINERS.len() + number) % APPS);
-        let (namespace, node, pod) =
-            (format!("ns-{}", agent % NAMESPACES), format!("node-{agent}"), format!("{app}-{agent}"));
+        let namespace = format!("ns-{}", agent % NAMESPACES);
+        let node = format!("node-{agent}");
+        let pod = format!("{app}-{agent}");
         let labels = [
             ("app", app.as_str()),
             ("kind", kind),
@@ -109,7 +112,8 @@ fn line_push(agent: usize, now_ns: i64, random: &mut Random) -> Bytes {
             (0..lines).map(|_| generate(kind, random)).collect::<Vec<_>>(),
         ));
     }
-    let (no_metadata, mut streams) = (Labels::default(), Vec::new());
+    let no_metadata = Labels::default();
+    let mut streams = Vec::new();
     for (labels, texts) in &containers {
         let rows = (-5..).zip(texts).map(|(tenths, text): (i64, &String)| RowRef {
             ts_ns: now_ns + tenths * SECOND_NS / 10,

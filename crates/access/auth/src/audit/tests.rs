@@ -17,7 +17,8 @@ impl Append for Lines {
 
 /// A log with its lines.
 fn log() -> (AuditLog, Arc<Lines>, Clock) {
-    let (store, clock) = (Arc::new(Lines::default()), Clock::manual(MINUTE_NS));
+    let store = Arc::new(Lines::default());
+    let clock = Clock::manual(MINUTE_NS);
     (AuditLog::new(store.clone(), Tenant::single(), clock.clone(), None), store, clock)
 }
 
@@ -87,7 +88,8 @@ async fn an_entry_names_its_node_and_keeps_texts_up_to_the_limit() {
     let store = Arc::new(Lines::default());
     let log = AuditLog::new(store.clone(), Tenant::single(), Clock::manual(0), Some("node-1".into()));
     let full = "a".repeat(TEXT_CHARS_MAX);
-    let (request, tenant) = (format!("{full}b"), format!("{full}c"));
+    let request = format!("{full}b");
+    let tenant = format!("{full}c");
     log.write(AuditEntry { kind: "rules", details: full.clone(), request, tenant, ..AuditEntry::default() })
         .await;
     let cut = format!("{full}…");
@@ -110,7 +112,8 @@ async fn a_store_that_hangs_delays_a_request_only_until_the_timeout() {
 #[test]
 fn a_deletion_is_described_with_its_queries_and_times() {
     let queries = [(Signal::Line, "{a}"), (Signal::Span, "{b}")];
-    let (lines, spans) = (Signal::Line.name(), Signal::Span.name());
+    let lines = Signal::Line.name();
+    let spans = Signal::Span.name();
     for (start_ns, start) in [(i64::MIN, "the beginning"), (0, "1970-01-01T00:00:00Z")] {
         assert_eq!(
             Change::deletion("7", &queries, TimeRange::new(start_ns, MINUTE_NS)).0,

@@ -11,7 +11,8 @@ fn entries_are_repeated_or_joined_by_commas() {
 
 #[test]
 fn malformed_entries_are_rejected() {
-    let (many, long) = (["a:x"; ENTRIES_MAX + 1].join(","), format!("a:{}", "x".repeat(BYTES_MAX)));
+    let many = ["a:x"; ENTRIES_MAX + 1].join(",");
+    let long = format!("a:{}", "x".repeat(BYTES_MAX));
     for value in [
         "",
         "a",

@@ -134,12 +134,13 @@ fn only_admins_and_unrestricted_tokens_read_the_audit_log() {
     let token = |hide: Option<&str>| {
         let restriction =
             Restriction { selectors: Vec::new(), hide: Vec::from_iter(hide.map(str::to_owned)) };
-        let (tenants, permissions) = (vec![Tenant::single()], Permissions::from([Read]));
+        let tenants = vec![Tenant::single()];
+        let permissions = Permissions::from([Read]);
         let request = TokenRequest { tenants, permissions, restriction, ..TokenRequest::default() };
         roles.principal_of_token(&Token::create(request, 0).unwrap().1)
     };
-    let (editor, admin) =
-        (roles.principal(&person(&["editors"])), roles.principal(&person(&["editors", "admins"])));
+    let editor = roles.principal(&person(&["editors"]));
+    let admin = roles.principal(&person(&["editors", "admins"]));
     assert!(editor.scope(&Tenant::single(), Read).unwrap().policy.is_unrestricted());
     let callers = [editor, admin, token(None).unwrap(), token(Some("mail")).unwrap()];
     assert_eq!(

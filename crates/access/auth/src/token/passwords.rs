@@ -61,7 +61,8 @@ impl PasswordUsers {
             Ok((user.clone(), Arc::new(Token { name: user.clone(), ..token })))
         };
         let tokens = hashes.keys().map(token).collect::<Result<_>>()?;
-        let (correct, turn) = (Mutex::default(), Semaphore::new(1));
+        let correct = Mutex::default();
+        let turn = Semaphore::new(1);
         Ok(Some(Self { hashes: hashes.clone(), correct, turn, tokens }))
     }
 

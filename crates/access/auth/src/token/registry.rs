@@ -300,7 +300,9 @@ impl TokenRegistry {
     }
 
     async fn follow_file(&self, file: &TokenFile) {
-        let (mut tokens, mut shared_at, mut has_failed) = (Reload::new("the tokens"), Instant::now(), false);
+        let mut tokens = Reload::new("the tokens");
+        let mut shared_at = Instant::now();
+        let mut has_failed = false;
         loop {
             let mut change = None;
             let is_loaded = tokens.update(file.text(), |text| {

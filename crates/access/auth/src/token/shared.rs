@@ -211,7 +211,8 @@ impl SharedEntries {
         tenant: &Tenant,
         file: &BTreeMap<String, Token>,
     ) -> (Vec<Edit>, BTreeSet<String>) {
-        let (mut edits, mut unchanged) = (Vec::new(), BTreeSet::new());
+        let mut edits = Vec::new();
+        let mut unchanged = BTreeSet::new();
         for entry in self.iter().filter(|entry| !entry.revoked && entry.token.tenants.contains(tenant)) {
             match entry.token.without_tenant(tenant) {
                 None => edits.extend(entry.revocation(file)),

@@ -84,7 +84,8 @@ impl State {
 impl Tenancy {
     /// Derives the tenancy from `config` and its token file. A [`crate::token::TokenRegistry`] adds the shared tokens and later changes.
     pub fn open(config: &Config) -> Self {
-        let (settings, mut tokens) = (&config.trefoil, TokenCounts::default());
+        let settings = &config.trefoil;
+        let mut tokens = TokenCounts::default();
         let configured = configured_tenants(config);
         // An invalid token file is ignored here, because the token registry reports it.
         if settings.require_token {
@@ -133,7 +134,8 @@ impl Tenancy {
     /// it was single-tenant. If there is no such tenant, the main tenant of the previous run qualifies.
     /// `fake` also qualifies as long as only the server itself writes to it.
     pub fn is_main_tenant(&self, tenant: &Tenant) -> bool {
-        let (state, fake) = (self.0.read(), Tenant::single());
+        let state = self.0.read();
+        let fake = Tenant::single();
         state.first.as_ref().or(state.former.as_ref()) == Some(tenant)
             || (*tenant == fake && !state.named.contains(&fake))
     }

@@ -196,8 +196,10 @@ pub(super) async fn status_at(node: &TokenRegistry, secret: &str) -> u16 {
 
 #[tokio::test(start_paused = true)]
 async fn all_nodes_know_a_token_at_once() {
-    let (dirs, bucket) = ([(); 2].map(|()| tempfile::tempdir().unwrap()), Bucket::memory());
-    let (a, b) = (node(dirs[0].path(), &bucket, "a").await, node(dirs[1].path(), &bucket, "b").await);
+    let dirs = [(); 2].map(|()| tempfile::tempdir().unwrap());
+    let bucket = Bucket::memory();
+    let a = node(dirs[0].path(), &bucket, "a").await;
+    let b = node(dirs[1].path(), &bucket, "b").await;
     let (secret, _) = a.create(request("agents", &["shop"], &[Permission::Push])).await.unwrap();
     assert_eq!((status_at(&a, &secret).await, status_at(&b, &secret).await), (200, 200));
     assert!(b.create(request("agents", &["shop"], &[Permission::Push])).await.is_err(), "names are unique");
@@ -218,7 +220,8 @@ async fn all_nodes_know_a_token_at_once() {
 #[tokio::test(start_paused = true)]
 async fn a_revocation_counts_within_seconds() {
     for others in [OtherServers::None, OtherServers::Announcing] {
-        let (dirs, bucket) = ([(); 2].map(|()| tempfile::tempdir().unwrap()), Bucket::memory());
+        let dirs = [(); 2].map(|()| tempfile::tempdir().unwrap());
+        let bucket = Bucket::memory();
         bucket.set_other_servers(move || others);
         let server = node(dirs[0].path(), &bucket, "a").await;
         let shared = SharedTokens::new(Documents::open(&bucket, StateKind::Tokens), None);
@@ -236,8 +239,10 @@ async fn a_revocation_counts_within_seconds() {
 
 #[tokio::test(start_paused = true)]
 async fn tokens_are_current_after_a_pause_and_work_after_a_restart_in_an_outage() {
-    let (dirs, bucket) = ([(); 2].map(|()| tempfile::tempdir().unwrap()), Bucket::memory());
-    let (copy, clock) = (Bucket::memory(), Clock::manual(0));
+    let dirs = [(); 2].map(|()| tempfile::tempdir().unwrap());
+    let bucket = Bucket::memory();
+    let copy = Bucket::memory();
+    let clock = Clock::manual(0);
     let start = async |connection| {
         let bucket = bucket.reconnect();
         bucket.set_local_copy(copy.clone());
@@ -265,7 +270,9 @@ async fn tokens_are_current_after_a_pause_and_work_after_a_restart_in_an_outage(
 
 #[tokio::test(start_paused = true)]
 async fn requests_do_not_wait_while_the_bucket_hangs() {
-    let (dir, bucket, clock) = (tempfile::tempdir().unwrap(), Bucket::memory(), Clock::manual(0));
+    let dir = tempfile::tempdir().unwrap();
+    let bucket = Bucket::memory();
+    let clock = Clock::manual(0);
     bucket.set_local_copy(Bucket::memory());
     bucket.set_clock(clock.clone());
     let registry = node(dir.path(), &bucket, "a").await;
@@ -285,12 +292,14 @@ async fn requests_do_not_wait_while_the_bucket_hangs() {
 
 #[tokio::test(start_paused = true)]
 async fn tokens_in_the_file_of_a_node_are_taken_over() {
-    let (dirs, bucket) = ([(); 2].map(|()| tempfile::tempdir().unwrap()), Bucket::memory());
+    let dirs = [(); 2].map(|()| tempfile::tempdir().unwrap());
+    let bucket = Bucket::memory();
     let file = TokenFile::new(config(dirs[0].path()).token_file());
     let [(first, x), (second, y)] = ["x", "y"].map(token);
     file.add(x).unwrap();
     file.add(y).unwrap();
-    let (a, b) = (node(dirs[0].path(), &bucket, "a").await, node(dirs[1].path(), &bucket, "b").await);
+    let a = node(dirs[0].path(), &bucket, "a").await;
+    let b = node(dirs[1].path(), &bucket, "b").await;
     assert_eq!((status_at(&b, &first).await, status_at(&b, &second).await), (200, 200));
     // Revoked over the API, although it stays in the file.
     assert!(b.revoke("x").await.unwrap());
@@ -308,7 +317,8 @@ async fn tokens_in_the_file_of_a_node_are_taken_over() {
 
 #[tokio::test(start_paused = true)]
 async fn a_token_that_is_narrowed_in_files_is_narrowed_everywhere() {
-    let (dirs, bucket) = ([(); 3].map(|()| tempfile::tempdir().unwrap()), Bucket::memory());
+    let dirs = [(); 3].map(|()| tempfile::tempdir().unwrap());
+    let bucket = Bucket::memory();
     let files: Vec<_> = dirs[..2].iter().map(|dir| TokenFile::new(config(dir.path()).token_file())).collect();
     let request = request("x", &["shop"], &[Permission::Read, Permission::Write]);
     let (secret, token) = Token::create(request, SECOND_NS).unwrap();
@@ -365,10 +375,12 @@ fn permissions_are_stored_under_the_names_that_users_know() {
 #[tokio::test(start_paused = true)]
 async fn a_running_request_learns_within_ten_seconds_that_another_node_has_revoked_its_token() {
     for revoked_after_ms in (0..10_000).step_by(900) {
-        let (dirs, bucket) = ([(); 2].map(|()| tempfile::tempdir().unwrap()), Bucket::memory());
+        let dirs = [(); 2].map(|()| tempfile::tempdir().unwrap());
+        let bucket = Bucket::memory();
         let [of_a, of_b] = [(); 2].map(|()| bucket.reconnect());
         [&of_a, &of_b].iter().for_each(|bucket| bucket.set_other_servers(|| OtherServers::Announcing));
-        let (a, b) = (node(dirs[0].path(), &of_a, "a").await, node(dirs[1].path(), &of_b, "b").await);
+        let a = node(dirs[0].path(), &of_a, "a").await;
+        let b = node(dirs[1].path(), &of_b, "b").await;
         let (secret, token) = a.create(request("leaver", &["shop"], &[Permission::Read])).await.unwrap();
         assert_eq!(status_at(&b, &secret).await, 200);
         let reloading = b.clone();
@@ -384,7 +396,8 @@ async fn a_running_request_learns_within_ten_seconds_that_another_node_has_revok
 
 #[tokio::test]
 async fn nodes_share_many_tokens_through_a_journal() {
-    let (dirs, bucket) = ([(); 3].map(|()| tempfile::tempdir().unwrap()), Bucket::memory());
+    let dirs = [(); 3].map(|()| tempfile::tempdir().unwrap());
+    let bucket = Bucket::memory();
     let nodes = [node(dirs[0].path(), &bucket, "a").await, node(dirs[1].path(), &bucket, "b").await];
     let mut secrets = Vec::new();
     for index in 0..200 {
@@ -407,7 +420,8 @@ pub(super) fn restricted(selector: &str, permission: Permission) -> TokenRequest
 
 #[test]
 fn the_third_version_stays_readable() {
-    let (dir, golden) = (tempfile::tempdir().unwrap(), include_str!("golden/version-3.json"));
+    let dir = tempfile::tempdir().unwrap();
+    let golden = include_str!("golden/version-3.json");
     let file = TokenFile::new(dir.path().join("tokens.json"));
     let tokens = file.parse(golden).unwrap();
     assert_eq!(tokens[0].restriction.selectors, [r#"{namespace="shop"}"#]);
@@ -439,7 +453,8 @@ fn versions_of_a_token_keep_each_restriction() {
 
 #[tokio::test(start_paused = true)]
 async fn a_restricted_token_of_a_file_is_shared_with_its_restriction() {
-    let (dirs, bucket) = ([(); 2].map(|()| tempfile::tempdir().unwrap()), Bucket::memory());
+    let dirs = [(); 2].map(|()| tempfile::tempdir().unwrap());
+    let bucket = Bucket::memory();
     let request = restricted("{a=\"b\"}", Permission::Read);
     let (secret, token) = Token::create(request, 0).unwrap();
     TokenFile::new(config(dirs[0].path()).token_file()).add(token.clone()).unwrap();
@@ -455,8 +470,10 @@ async fn a_restricted_token_of_a_file_is_shared_with_its_restriction() {
 #[tokio::test(start_paused = true)]
 async fn no_token_keeps_a_removed_tenant_unless_it_is_named() {
     for disk in [Some("a".into()), None] {
-        let (dir, bucket) = (tempfile::tempdir().unwrap(), Bucket::memory());
-        let (file, mut secrets) = (TokenFile::new(config(dir.path()).token_file()), Vec::new());
+        let dir = tempfile::tempdir().unwrap();
+        let bucket = Bucket::memory();
+        let file = TokenFile::new(config(dir.path()).token_file());
+        let mut secrets = Vec::new();
         for (name, tenants) in [("file-one", &["shop"][..]), ("file-two", &["shop", "till"])] {
             let (secret, token) = Token::create(request(name, tenants, &[Permission::Read]), 0).unwrap();
             file.add(token).unwrap();

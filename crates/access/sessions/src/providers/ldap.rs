@@ -113,7 +113,9 @@ impl Directory {
     }
 
     async fn run(&self, user: &str, password: Option<String>) -> Result<Profile, Failure> {
-        let (config, connections, user) = (self.config.clone(), self.connections.clone(), user.to_owned());
+        let config = self.config.clone();
+        let connections = self.connections.clone();
+        let user = user.to_owned();
         let now_seconds = self.clock.now_ns() / SECOND_NS;
         let work = async move {
             let _connection = connections.acquire().await;

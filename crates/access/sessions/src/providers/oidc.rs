@@ -158,7 +158,8 @@ impl Provider {
     /// # Errors
     /// The errors of [`Provider::scopes`].
     pub async fn authorization_url(&self, challenge: &Challenge) -> Result<String> {
-        let (metadata, scopes) = (self.discovery.metadata().await?, self.requested_scopes(challenge).await?);
+        let metadata = self.discovery.metadata().await?;
+        let scopes = self.requested_scopes(challenge).await?;
         let mut url = Url::parse(&metadata.endpoints.authorization_endpoint).map_err(|error| {
             Error::unavailable(format!("the provider's authorization_endpoint is invalid: {error}"))
         })?;
@@ -257,7 +258,8 @@ impl Provider {
     pub async fn verify_access_token(&self, token: &str) -> Result<AccessToken, Failure> {
         let claims = self.verify(token, &self.config.access_token_audiences).await?;
         claims.check_is_bearer_token()?;
-        let (named, mut audiences) = (claims.texts("aud"), self.config.access_token_audiences.clone());
+        let named = claims.texts("aud");
+        let mut audiences = self.config.access_token_audiences.clone();
         audiences.retain(|audience| named.contains(&audience.as_str()));
         Ok(AccessToken {
             profile: self.read_profile(&claims),

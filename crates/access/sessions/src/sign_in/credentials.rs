@@ -80,7 +80,8 @@ impl SignIn {
         client: &str,
     ) -> Result<NewCredential> {
         let owner = self.token_owner(proof)?;
-        let (now_ns, longest_ns) = (self.clock.now_ns(), self.settings.personal_token_lifetime.0);
+        let now_ns = self.clock.now_ns();
+        let longest_ns = self.settings.personal_token_lifetime.0;
         if token.name.is_empty() || printable(&token.name) != token.name || token.tenants.len() > TENANTS_MAX
         {
             return Err(Error::invalid(format!(
@@ -209,7 +210,8 @@ impl SignIn {
     /// The bucket does not answer.
     pub async fn list(&self) -> Result<Vec<(Arc<Credential>, Arc<Account>)>> {
         self.store.read_again().await?;
-        let (entries, now_ns) = (self.store.entries(), self.clock.now_ns());
+        let entries = self.store.entries();
+        let now_ns = self.clock.now_ns();
         let valid = entries.credentials().filter(|credential| self.end_ns(credential) > now_ns);
         let mut list: Vec<_> = valid
             .filter_map(|credential| {
@@ -268,7 +270,8 @@ impl SignIn {
         self.store.change(&remove).await?;
         let ended = ended.into_inner();
         for (credential, account) in ended.values() {
-            let (owner, name) = (self.roles.principal(&account.person), account.person.binding_name());
+            let owner = self.roles.principal(&account.person);
+            let name = account.person.binding_name();
             let (kind, details) = match &credential.token {
                 Some(token) => ("tokens", format!("revoked the personal token {:?} of {name}", token.name)),
                 None => ("sign-out", format!("ended a session of {name}")),

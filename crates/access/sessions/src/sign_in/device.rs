@@ -79,8 +79,9 @@ impl SignIn {
     /// # Errors
     /// There is none, the person has tried too many codes or cannot have tokens, or the bucket does not answer.
     pub async fn device_request(&self, proof: &Proof, user_code: &str) -> Result<Arc<DeviceRequest>> {
-        let (owner, now_ns, hash) =
-            (self.token_owner(proof)?, self.clock.now_ns(), user_code_hash(user_code));
+        let owner = self.token_owner(proof)?;
+        let now_ns = self.clock.now_ns();
+        let hash = user_code_hash(user_code);
         let person = Account::id_of(&owner.person);
         self.limits.user_codes.take(&person, now_ns)?;
         self.store.read_again().await?;
@@ -102,7 +103,8 @@ impl SignIn {
         approves: bool,
         client: &str,
     ) -> Result<()> {
-        let (owner, pending) = (self.token_owner(proof)?, self.device_request(proof, user_code).await?);
+        let owner = self.token_owner(proof)?;
+        let pending = self.device_request(proof, user_code).await?;
         let decision = if approves { Decision::Approved(owner.id.clone()) } else { Decision::Denied };
         let decided = Arc::new(DeviceRequest { decision, ..(*pending).clone() });
         let store = |entries: &Entries, edits: &mut Edits| {

@@ -46,7 +46,8 @@ pub(super) struct Oidc {
 
 impl Oidc {
     pub fn open(config: &Config, clock: &Clock) -> Result<Option<Self>> {
-        let (settings, url) = (&config.trefoil.sign_in.oidc, external_url(config));
+        let settings = &config.trefoil.sign_in.oidc;
+        let url = external_url(config);
         if settings.issuer.is_empty() {
             return Ok(None);
         }
@@ -108,7 +109,8 @@ impl SignIn {
         let Oidc { provider, cipher, .. } = self.oidc()?;
         let challenge =
             Challenge { state: random_id()?, nonce: random_id()?, verifier: random_id()?, attempt };
-        let (url, state) = (provider.authorization_url(&challenge).await?, challenge.state.clone());
+        let url = provider.authorization_url(&challenge).await?;
+        let state = challenge.state.clone();
         let flow = Flow { challenge, return_to, expires_ns: self.clock.now_ns() + FLOW_LIFETIME_NS };
         Ok(OidcRedirect {
             url,
@@ -152,7 +154,8 @@ impl SignIn {
         browser: Option<&str>,
         client: &str,
     ) -> Result<CallbackOutcome> {
-        let (Oidc { provider, cipher, home }, now_ns) = (self.oidc()?, self.clock.now_ns());
+        let Oidc { provider, cipher, home } = self.oidc()?;
+        let now_ns = self.clock.now_ns();
         let get = |name: &str| parameters.iter().find(|(key, _)| key == name).map_or("", |(_, value)| value);
         let flow = cipher.unseal::<Flow>(FLOW_PURPOSE, cookie);
         let Some(flow) = flow.filter(|flow| flow.challenge.state == get("state") && flow.expires_ns > now_ns)

@@ -122,7 +122,8 @@ impl SignIn {
     async fn check_password(&self, user: &str, password: &str) -> Result<Account, Failure> {
         // Take one snapshot of the users, so that the profile has the fingerprint of the hash that was checked even if a reload happens
         // meanwhile.
-        let (people, directory) = (self.people(), &self.passwords.directory);
+        let people = self.people();
+        let directory = &self.passwords.directory;
         // Run the local check for every name, so that the response time does not reveal which users are local.
         let is_correct = match &people.passwords {
             Some(local) => !password.is_empty() && local.authenticate(user, password).await.is_some(),

@@ -89,7 +89,8 @@ impl SignIn {
 
     /// Records a visit. Returns whether it must be audited, and whether the stored account must be checked for changes.
     fn note_visit(&self, person: &Person) -> (bool, bool) {
-        let (mut visitors, now_ns) = (self.visitors.0.lock(), self.clock.now_ns());
+        let mut visitors = self.visitors.0.lock();
+        let now_ns = self.clock.now_ns();
         if visitors.len() > VISITORS_MAX {
             visitors.clear();
         }

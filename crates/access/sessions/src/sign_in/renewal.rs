@@ -187,7 +187,8 @@ impl SignIn {
     /// The accounts for the next round, the oldest first.
     fn due_accounts(&self, entries: &Entries) -> Vec<Arc<Account>> {
         let now_ns = self.clock.now_ns();
-        let (mut used_ns, mut leases_ns) = (self.renewals.used_ns.lock(), self.renewals.leases_ns.lock());
+        let mut used_ns = self.renewals.used_ns.lock();
+        let mut leases_ns = self.renewals.leases_ns.lock();
         used_ns.retain(|_, at_ns| now_ns - *at_ns < MINUTE_NS);
         leases_ns.retain(|_, at_ns| now_ns - *at_ns < LONG_AGO_NS);
         let mut is_dead = |lease: &Lease| {
@@ -216,7 +217,8 @@ impl SignIn {
 
     /// Queries the provider, and returns the updated account with its lease released.
     async fn renew(&self, old: &Account, check: &ProviderCheck) -> Arc<Account> {
-        let (began_ns, mut grant) = (self.clock.now_ns(), old.grant.clone());
+        let began_ns = self.clock.now_ns();
+        let mut grant = old.grant.clone();
         let status = match self.ask_provider(old, &mut grant, check).await {
             Ok(mut profile) => {
                 if profile.name.is_empty() {

@@ -17,11 +17,12 @@ async fn sign_in(provider: &Provider, node: &SignIn, browser: &mut Option<String
 #[tokio::test]
 async fn the_sign_in_after_a_password_reset_confirms_nothing_of_another_browser() {
     for has_noticed_reset in [false, true] {
-        let ((provider, cluster, node), mut browser) = (keycloak().await, None);
-        let (first, stolen) =
-            (sign_in(&provider, &node, &mut browser).await, sign_in(&provider, &node, &mut None).await);
-        let (own_token, stolen_token) =
-            (personal_token(&node, &first).await.unwrap(), personal_token(&node, &stolen).await.unwrap());
+        let (provider, cluster, node) = keycloak().await;
+        let mut browser = None;
+        let first = sign_in(&provider, &node, &mut browser).await;
+        let stolen = sign_in(&provider, &node, &mut None).await;
+        let own_token = personal_token(&node, &first).await.unwrap();
+        let stolen_token = personal_token(&node, &stolen).await.unwrap();
         cluster.advance(50);
         for proof in [&first, &stolen, &own_token, &stolen_token] {
             assert_eq!(role(&node, proof).await, EDITOR);
@@ -43,7 +44,8 @@ async fn the_sign_in_after_a_password_reset_confirms_nothing_of_another_browser(
 
 #[tokio::test]
 async fn the_limit_on_sessions_counts_all_browsers_and_only_the_last_sign_out_revokes() {
-    let ((provider, cluster, node), mut sessions) = (keycloak().await, Vec::new());
+    let (provider, cluster, node) = keycloak().await;
+    let mut sessions = Vec::new();
     for _ in 0..21 {
         cluster.advance(60);
         sessions.push(sign_in(&provider, &node, &mut None).await);

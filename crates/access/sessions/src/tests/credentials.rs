@@ -44,7 +44,8 @@ async fn personal_tokens_lose_a_removed_tenant() {
     cluster.config.auth_enabled = true;
     let node = cluster.node();
     let session = with_password(&node, USER, "secret").await.unwrap().unwrap();
-    let (shop, till) = (Tenant::new("shop").unwrap(), Tenant::new("till").unwrap());
+    let shop = Tenant::new("shop").unwrap();
+    let till = Tenant::new("till").unwrap();
     for (name, tenants) in
         [("all", vec![]), ("one", vec![shop.clone()]), ("two", vec![shop.clone(), till.clone()])]
     {
@@ -130,7 +131,9 @@ async fn a_device_gets_one_token_and_only_after_approval() {
     let (cluster, node, session) = signed_in().await;
     let start = async || cluster.node().start_device("laptop", CLIENT).await.unwrap();
     let poll = async |code: &str| cluster.node().poll_device(code).await.unwrap();
-    let (approved, denied, late) = (start().await, start().await, start().await);
+    let approved = start().await;
+    let denied = start().await;
+    let late = start().await;
     assert!(matches!(poll(&approved.device_code).await, DevicePoll::Pending));
     node.decide_device(&session, &approved.user_code.replace('-', " ").to_lowercase(), true, CLIENT)
         .await

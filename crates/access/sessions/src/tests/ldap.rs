@@ -36,7 +36,8 @@ impl Slapd {
         let ports = testkit::free_ports::<2>()
             .unwrap()
             .map(|port| std::net::SocketAddr::from(([127, 0, 0, 1], port)));
-        let (url, tls_url) = (format!("ldap://{}", ports[0]), format!("ldaps://{}", ports[1]));
+        let url = format!("ldap://{}", ports[0]);
+        let tls_url = format!("ldaps://{}", ports[1]);
         let child = Command::new("/usr/sbin/slapd")
             .args(["-d", "0", "-h", &format!("{url} {tls_url}"), "-f"])
             .arg(config)

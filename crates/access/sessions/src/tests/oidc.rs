@@ -11,8 +11,8 @@ const NOW: i64 = START_NS / SECOND_NS;
 #[tokio::test]
 async fn a_sign_in_may_pass_three_nodes_and_returns_only_to_this_site() {
     let (provider, cluster) = Provider::start().await;
-    let ([first, second, third], home) =
-        ([(); 3].map(|()| cluster.node()), "https://trefoil.example.org/ui/");
+    let [first, second, third] = [(); 3].map(|()| cluster.node());
+    let home = "https://trefoil.example.org/ui/";
     for (asked, expected) in [
         ("/ui/logs?q={a}#x", "/ui/logs?q={a}#x"),
         ("/\\other.example.org", "/%5Cother.example.org"),
@@ -36,7 +36,8 @@ async fn a_sign_in_may_pass_three_nodes_and_returns_only_to_this_site() {
 async fn a_callback_counts_once_and_only_in_the_browser_that_began_it() {
     let (provider, cluster) = Provider::start().await;
     let node = cluster.node();
-    let (own, other) = (node.start_oidc("/").await.unwrap(), node.start_oidc("/").await.unwrap());
+    let own = node.start_oidc("/").await.unwrap();
+    let other = node.start_oidc("/").await.unwrap();
     let callback = provider.authorize(&own, "1");
     for cookie in ["", &other.cookie, &own.cookie[4..]] {
         assert_fails(node.finish_oidc(&callback, cookie, None, CLIENT).await, "another browser");
@@ -139,7 +140,8 @@ fn googles_domain_and_verified_address_can_be_groups() {
 #[tokio::test]
 async fn access_tokens_need_their_audience_and_a_current_key() {
     let (provider, cluster) = Provider::start().await;
-    let (node, for_api) = (cluster.node(), json!({"aud": "api"}));
+    let node = cluster.node();
+    let for_api = json!({"aud": "api"});
     let token = |changes: &Value| provider.0.lock().token(changes);
     let old = token(&for_api);
     let proof = node.access_token_proof(&old).await.unwrap().unwrap();
@@ -181,7 +183,8 @@ async fn access_tokens_need_their_audience_and_a_current_key() {
 #[tokio::test]
 async fn an_access_token_permits_only_what_its_audience_and_scopes_say() {
     let (provider, cluster) = Provider::start().await;
-    let (node, mcp) = (cluster.node(), "https://trefoil.example.org/mcp");
+    let node = cluster.node();
+    let mcp = "https://trefoil.example.org/mcp";
     for (claims, expected) in [
         (json!({"aud": "api", "scope": "openid read"}), "read, rules, silences, boards"),
         (json!({"aud": ["api", "https://other.example.org/mcp"]}), "read, rules, silences, boards"),

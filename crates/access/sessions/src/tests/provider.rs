@@ -112,7 +112,8 @@ async fn answer(
 }
 
 fn respond(provider: &Provider, uri: &Uri, headers: &HeaderMap, form: &Parameters) -> (StatusCode, Value) {
-    let (mut provider, url) = (provider.0.lock(), format!("http://{}", headers["host"].to_str().unwrap()));
+    let mut provider = provider.0.lock();
+    let url = format!("http://{}", headers["host"].to_str().unwrap());
     let authorization = headers.get("authorization").map_or("", |value| value.to_str().unwrap());
     let base = if provider.is_keycloak { "/protocol/openid-connect" } else { "" };
     let (status, body) = match (uri.path(), provider.error) {
@@ -195,7 +196,8 @@ impl Provider {
         let mut asked: Parameters =
             reqwest::Url::parse(&redirect.url).unwrap().query_pairs().into_owned().collect();
         assert_eq!(asked["code_challenge_method"], "S256");
-        let (code, state) = (crate::secrets::random_id().unwrap(), asked["state"].clone());
+        let code = crate::secrets::random_id().unwrap();
+        let state = asked["state"].clone();
         let mut provider = self.0.lock();
         provider.requested_scopes.push(asked["scope"].clone());
         if asked["scope"].split(' ').any(|scope| provider.forbidden_scopes.contains(&scope)) {

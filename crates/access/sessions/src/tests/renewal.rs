@@ -149,7 +149,8 @@ async fn consent_is_asked_for_once_and_the_userinfo_stands_in_for_a_refresh_toke
 
 #[tokio::test]
 async fn grants_follow_the_key_file_and_a_changed_secret() {
-    let ((provider, mut cluster), data) = (Provider::start().await, tempfile::tempdir().unwrap());
+    let (provider, mut cluster) = Provider::start().await;
+    let data = tempfile::tempdir().unwrap();
     cluster.config.common.path_prefix = data.path().display().to_string();
     cluster.config.trefoil.cluster_secret = Default::default();
     let session = provider.sign_in(&cluster.node(), "1").await.unwrap();

@@ -118,8 +118,8 @@ impl PastAlert {
                         texts.insert(ERROR_TITLE.to_owned(), title);
                     }
                 }
-                let (shared, is_new_error) =
-                    (SharedLabels::new(&labels, expression.as_ref()), labels.get(ERROR_ID).is_some());
+                let shared = SharedLabels::new(&labels, expression.as_ref());
+                let is_new_error = labels.get(ERROR_ID).is_some();
                 let subject = Subject { service: &service, labels: &shared, times, is_new_error };
                 let found = Findings::find(&analyzer, engines, scope, subject, reader.deadline).await;
                 let graph = ServiceGraph::read(engines, scope, reference.end_ns).await?;

@@ -2,8 +2,8 @@ use super::*;
 
 fn question(expr: &str, result: &[(&str, &str)]) -> Option<String> {
     let labels = Labels::from_pairs(result.iter().copied().chain([("alertname", "A"), ("severity", "page")]));
-    let (expression, result) =
-        (Expression::parse(expr, Ambiguous::LogQl).unwrap(), Labels::from_pairs(result.iter().copied()));
+    let expression = Expression::parse(expr, Ambiguous::LogQl).unwrap();
+    let result = Labels::from_pairs(result.iter().copied());
     Question::new(&expression, &result, &labels, SECOND_NS).map(|question| question.query)
 }
 

@@ -16,7 +16,8 @@ use std::sync::Arc;
 /// # Errors
 /// Errors of the store, also if data may be missing. The groups then stay as they are.
 pub async fn apply_setting(ruler: &Arc<Ruler>, catalog: &Catalog, tenant: &Tenant) -> Result<()> {
-    let (engines, limits) = (ruler.engines(), ruler.engines().limits_of(tenant));
+    let engines = ruler.engines();
+    let limits = ruler.engines().limits_of(tenant);
     let recogniser = Recogniser {
         stores: engines.stores().clone(),
         tenant: tenant.clone(),
@@ -31,9 +32,12 @@ pub async fn apply_setting(ruler: &Arc<Ruler>, catalog: &Catalog, tenant: &Tenan
             enabled.push((integration.name.clone(), recogniser.stored_names(integration).await?));
         }
     }
-    let (ruler, catalog, tenant) = (ruler.clone(), catalog.clone(), tenant.clone());
+    let ruler = ruler.clone();
+    let catalog = catalog.clone();
+    let tenant = tenant.clone();
     base::task::run_blocking(move || {
-        let (groups, policy) = (ruler.groups(&tenant), Policy::unrestricted());
+        let groups = ruler.groups(&tenant);
+        let policy = Policy::unrestricted();
         let existing = ExistingRules::new(&groups, &policy);
         let wanted = enabled.into_iter().filter_map(|(name, names)| {
             let group = group_of_setting(&tenant, catalog.get(&name)?, &names, &existing);

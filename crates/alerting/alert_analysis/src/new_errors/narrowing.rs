@@ -30,7 +30,8 @@ impl Narrower {
     /// Describes each found error that has one of `alerts`, using only the data that agrees with the labels
     /// of that alert.
     pub async fn narrow(&mut self, evaluation: &Evaluation, alerts: &[Labels]) -> Vec<NewError> {
-        let (deadline, mut earlier) = (Instant::now() + SEARCH_TIME, std::mem::take(&mut self.known));
+        let deadline = Instant::now() + SEARCH_TIME;
+        let mut earlier = std::mem::take(&mut self.known);
         let mut errors = Vec::new();
         for (sample, news) in &self.found {
             let Some(alert) = alerts.iter().find(|alert| alert.get(ERROR_ID) == sample.get(ERROR_ID)) else {

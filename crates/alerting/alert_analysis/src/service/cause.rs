@@ -41,7 +41,8 @@ impl Analyzer {
         evaluation: &Evaluation,
         deadline: Instant,
     ) -> OngoingFindings {
-        let (Evaluation { engines, scope, .. }, now_ns) = (evaluation, evaluation.data_ns);
+        let Evaluation { engines, scope, .. } = evaluation;
+        let now_ns = evaluation.data_ns;
         let range = TimeRange::new(now_ns - RANGE_NS, now_ns);
         // A failed diagnosis is shared as an empty result, so that the waiting rules do not each repeat it.
         let compute: BoxFuture<'_, base::Result<_>> = Box::pin(async {
@@ -54,7 +55,8 @@ impl Analyzer {
             let Some(cache) = self.cache.clone() else { return Ok(compute.await?.0) };
             let view =
                 serde_json::to_string(engines.policy()).map_err(|error| Error::bug(error.to_string()))?;
-            let (tenants, memory) = (scope.tenants.clone(), engines.budget(&engines.limits(scope)));
+            let tenants = scope.tenants.clone();
+            let memory = engines.budget(&engines.limits(scope));
             let parameters = format!("rules of {}", evaluation.group.key.tenant);
             let question = Question { tenants, parameters, range, now_ns, memory, is_of_rules: true };
             // `is_complete` is always true, because a rule's read fails if data is missing.
@@ -89,7 +91,8 @@ impl OngoingFindings {
     /// The summary of the first finding in which `service` is the cause or affected.
     pub fn sentence(&self, service: &Service) -> Option<String> {
         let (finding, service) = self.first_about(service)?;
-        let (cause, mut summary) = (&finding.service, finding.summary.clone());
+        let cause = &finding.service;
+        let mut summary = finding.summary.clone();
         if let Some(sign) = &finding.cause.sign {
             summary = format!("{summary} {sign}");
         }

@@ -31,19 +31,22 @@ pub fn near<'a>(
     FailureTimes { since_ns, until_ns }: FailureTimes,
 ) -> BoxFuture<'a, Result<Option<VersionChange>>> {
     Box::pin(async move {
-        let (first_ns, last_ns) = (since_ns - BEFORE_NS, until_ns.min(since_ns + AFTER_NS));
+        let first_ns = since_ns - BEFORE_NS;
+        let last_ns = until_ns.min(since_ns + AFTER_NS);
         let range = TimeRange::new(first_ns - HOUR_NS, last_ns.saturating_add(1));
-        let (name, mut seen) = (&service.id.name, service.namesakes.sightings().clone());
+        let name = &service.id.name;
+        let mut seen = service.namesakes.sightings().clone();
         // `reports` collects the explicit deployment events as (time, version, location).
-        let (mut history, mut reports) = (VersionHistory::default(), Vec::new());
+        let mut history = VersionHistory::default();
+        let mut reports = Vec::new();
         for source in &SOURCES {
             let mut matchers = source.matchers()?;
             if source.metrics.is_none() {
                 matchers.push(Matcher::new(source.service, MatchOp::Equal, name)?);
             }
             for stats in engines.streams(scope, source.signal, range, &matchers).await? {
-                let (labels, sender) =
-                    (&stats.stream.labels, source.service_of(stats.stream.labels.as_ref()));
+                let labels = &stats.stream.labels;
+                let sender = source.service_of(stats.stream.labels.as_ref());
                 if sender.name != *name {
                     continue;
                 }

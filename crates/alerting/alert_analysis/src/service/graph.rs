@@ -109,7 +109,8 @@ impl ServiceGraph {
     /// failed calls to it are at least half as many as the failed requests that its caller answers. The search continues with the
     /// callees of each such service.
     pub fn failing_callees(&self, service: &str) -> Vec<String> {
-        let (mut causes, mut waiting) = (Vec::new(), VecDeque::from([service]));
+        let mut causes = Vec::new();
+        let mut waiting = VecDeque::from([service]);
         while let Some(client) = waiting.pop_front() {
             let own = self.answered(client).failed;
             for (server, requests) in self.calls.get(client).into_iter().flatten() {

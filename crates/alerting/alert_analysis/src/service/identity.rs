@@ -200,7 +200,8 @@ impl Service {
 
     /// The engines that read only its own streams among those with its name.
     pub(crate) fn engines(&self, engines: &Engines) -> Result<Engines> {
-        let (logs, traces) = (self.filters.logs.matchers()?, self.filters.traces.matchers()?);
+        let logs = self.filters.logs.matchers()?;
+        let traces = self.filters.traces.matchers()?;
         Ok(crate::narrowed::narrowed(engines, &PerSignal { logs, metrics: Vec::new(), traces }, &[]))
     }
 

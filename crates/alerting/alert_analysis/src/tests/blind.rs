@@ -22,7 +22,8 @@ const AFTER: Range<i64> = 0..60;
 /// Writes a row at each of `minutes`: `SELECTOR` is a sample, `SELECTOR TEXT` a line, and `SERVICE;NAME;KEY;VALUE` a span. A
 /// metric counts up from 0 at minute 0, but it is 1 if it is `up` or its row has `rare`, and 0 if its row has `zero`.
 async fn write(store: &MemoryStore, row: &str, minutes: impl IntoIterator<Item = i64>) {
-    let (mut span, mut origin) = (Span::default(), Origin::default());
+    let mut span = Span::default();
+    let mut origin = Origin::default();
     let (selector, text) = row.split_once("} ").map_or((row.to_owned(), ""), |(a, b)| (format!("{a}}}"), b));
     let (signal, labels) = if let [service, name, key, value] = row.split(';').collect::<Vec<_>>()[..] {
         origin.resource.attributes = vec![("service.name".into(), Value::String(service.into()))];
@@ -35,7 +36,8 @@ async fn write(store: &MemoryStore, row: &str, minutes: impl IntoIterator<Item =
     };
     let mut batch = BatchBuilder::new(Tenant::single(), signal, RELEASE_NS);
     for minute in minutes {
-        let (ts_ns, mut body) = (RELEASE_NS + minute * MINUTE_NS, text.as_bytes().to_vec());
+        let ts_ns = RELEASE_NS + minute * MINUTE_NS;
+        let mut body = text.as_bytes().to_vec();
         if signal == Signal::Span {
             (span.trace_id, span.span_id, span.start_ns) = (i128::from(ts_ns).to_be_bytes(), [1; 8], ts_ns);
             span.encode_body(&mut body);
@@ -69,7 +71,8 @@ async fn watch(store: &MemoryStore, query: &str, minutes: Range<i64>) -> Vec<(i6
         Engines::new(stores, Limits::default().fixed(), Pool::new(1).unwrap(), Clock::manual(RELEASE_NS));
     let scope = Scope { tenants: vec![Tenant::single()], window_ns: MINUTE_NS };
     let language = Expression::parse(query, Ambiguous::LogQl).unwrap().language();
-    let (mut watch, mut found) = (QueryWatch::default(), Vec::new());
+    let mut watch = QueryWatch::default();
+    let mut found = Vec::new();
     for minute in minutes {
         let now_ns = RELEASE_NS + minute * MINUTE_NS + 1;
         if watch.is_due(now_ns) {
@@ -114,7 +117,8 @@ async fn renamings_are_named_within_five_minutes() {
 
 #[tokio::test]
 async fn expected_silences_are_not_blindness() {
-    let (counter, line) = (r#"errors_total{job="cart"}"#, r#"{service_name="cart"} panic"#);
+    let counter = r#"errors_total{job="cart"}"#;
+    let line = r#"{service_name="cart"} panic"#;
     let lines = r#"rate({service_name="cart"} |= "panic" [5m])"#;
     for (case, query, row, minutes, end) in [
         ("a rare error", lines, line, BEFORE.rev().step_by(50).collect::<Vec<_>>(), 60),

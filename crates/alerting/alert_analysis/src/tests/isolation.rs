@@ -7,7 +7,8 @@ use proptest::prelude::*;
 
 /// Writes an hour of quiet lines, and then a release, errors and a span. The texts have `word`, and the trace id has its bytes.
 async fn fail(fixture: &Fixture, (label, value): (&str, &str), is_metadata: bool, word: &str, errors: i64) {
-    let (team, mut batch) = (Some((label, value)), BatchBuilder::new(Tenant::single(), Signal::Line, 0));
+    let team = Some((label, value));
+    let mut batch = BatchBuilder::new(Tenant::single(), Signal::Line, 0);
     let stream =
         Labels::from_pairs(team.filter(|_| !is_metadata).into_iter().chain([("service_name", "api")]));
     let error = format!("PayError: the {word} order was rejected\n    at {word}.send (/app/{word}.js:1:40)");
@@ -36,7 +37,9 @@ async fn fail(fixture: &Fixture, (label, value): (&str, &str), is_metadata: bool
     );
     fixture.store.append(batch.build()).await.unwrap();
 
-    let (mut span, mut origin, mut body) = (Span::default(), Origin::default(), Vec::new());
+    let mut span = Span::default();
+    let mut origin = Origin::default();
+    let mut body = Vec::new();
     let attribute = value.parse().map_or(Value::String(value.into()), Value::Int);
     origin.resource.attributes =
         vec![("service.name".into(), Value::String("api".into())), (label.replacen('_', ".", 1), attribute)];

@@ -51,7 +51,8 @@ proptest! {
 
     #[test]
     fn the_stored_changes_restore_the_alerts(mut evaluations in evaluations(), bytes_max in 0..600_usize) {
-        let (mut held, mut restored) = (GroupState::default(), GroupState::default());
+        let mut held = GroupState::default();
+        let mut restored = GroupState::default();
         evaluations.sort();
         for evaluation in &evaluations {
             let changes = held.merge(report(evaluation));
@@ -66,7 +67,8 @@ proptest! {
 
 #[test]
 fn a_ruler_without_the_state_does_not_make_a_firing_alert_pending() {
-    let (mut held, mut pending) = (report(&(1, true, [3].into())), report(&(2, true, [3].into())));
+    let mut held = report(&(1, true, [3].into()));
+    let mut pending = report(&(2, true, [3].into()));
     pending.record_mut((RuleId(7), AlertId(3))).unwrap().fired_ns = None;
     held.merge(pending);
     assert_eq!(firing(&held), [3].into());

@@ -31,7 +31,8 @@ fn messages_about_one_alert_are_merged() {
 
 #[test]
 fn a_late_resolution_from_a_rule_does_not_end_the_next_occurrence() {
-    let (late, next) = (alert("A", "h", 10, 30, 41), alert("A", "h", 40, 280, 40));
+    let late = alert("A", "h", 10, 30, 41);
+    let next = alert("A", "h", 40, 280, 40);
     let provenance = Some(Provenance::opaque(Policy::unrestricted()).into());
     assert_eq!(Alert { provenance, ..late.clone() }.following(&next).ends_ns, next.ends_ns);
     assert_eq!(
@@ -43,7 +44,8 @@ fn a_late_resolution_from_a_rule_does_not_end_the_next_occurrence() {
 
 #[test]
 fn a_rule_whose_clock_is_ahead_ends_its_alert() {
-    let (firing, ended) = (alert("A", "h", 10, 250, 10), alert("A", "h", 10, 71, 70));
+    let firing = alert("A", "h", 10, 250, 10);
+    let ended = alert("A", "h", 10, 71, 70);
     let provenance = Some(Provenance::opaque(Policy::unrestricted()).into());
     assert_eq!(Alert { provenance, ..ended.clone() }.following(&firing).ends_ns, ended.ends_ns);
     assert_eq!(ended.following(&firing).ends_ns, firing.ends_ns, "for other senders the later end counts");

@@ -59,7 +59,8 @@ impl EditableText {
         pieces.sort_by_key(|(range, _)| range.start);
         // Several aliases can stand for one secret.
         pieces.dedup();
-        let (mut editable, mut end) = (Self::default(), 0);
+        let mut editable = Self::default();
+        let mut end = 0;
         for (range, is_secret) in pieces {
             editable.text.push_str(text.get(end..range.start)?);
             if is_secret {
@@ -85,9 +86,11 @@ impl EditableText {
     /// # Errors
     /// [`base::ErrorKind::Invalid`] for a placeholder that does not belong to this text.
     pub fn restore(&self, edited: &str) -> Result<String> {
-        let (mut restored, mut rest) = (String::with_capacity(edited.len()), edited);
+        let mut restored = String::with_capacity(edited.len());
+        let mut rest = edited;
         while let Some(at) = rest.find(PLACEHOLDER) {
-            let (before, after) = (&rest[..at], &rest[at + PLACEHOLDER.len()..]);
+            let before = &rest[..at];
+            let after = &rest[at + PLACEHOLDER.len()..];
             let digits = after.find(|c: char| !c.is_ascii_digit()).unwrap_or(after.len());
             let number: usize = after[..digits].parse().unwrap_or(0);
             let secret = number.checked_sub(1).and_then(|at| self.secrets.get(at));
@@ -129,7 +132,8 @@ fn written(scalar: &str) -> Option<String> {
 fn comments(text: &str, scalars: &[ConfigValue]) -> Vec<Range<usize>> {
     let mut scalars: Vec<_> = scalars.iter().map(|value| value.scalar.range.clone()).collect();
     scalars.sort_by_key(|range| range.start);
-    let (mut comments, mut at) = (Vec::new(), 0);
+    let mut comments = Vec::new();
+    let mut at = 0;
     while let Some(found) = text[at..].find('#') {
         let start = at + found;
         let before = scalars.partition_point(|range| range.start <= start);

@@ -52,8 +52,9 @@ impl Fragment {
     fn complete(&self, main: &Config) -> Result<Addition> {
         let mut addition = Addition::default();
         for written in &self.file.receivers {
-            let (global, mut receiver, name) =
-                (inherited::global_for(written, &main.global), written.clone(), &written.name);
+            let global = inherited::global_for(written, &main.global);
+            let mut receiver = written.clone();
+            let name = &written.name;
             // If the receiver would be valid with all of `global`, it lacks a value that is not inherited, so
             // add the hint.
             receiver.complete(&global, Author::Tenant).map_err(|error| {

@@ -113,7 +113,8 @@ fn every_field_that_names_a_secret_is_one() {
     let secret_urls =
         ["webhook_configs.url", "incidentio_configs.url", "slack_configs.api_url", "global.slack_api_url"];
     for (path, found) in fields(&[]) {
-        let (key, place) = (path.last().unwrap().as_str(), path.join("."));
+        let key = path.last().unwrap().as_str();
+        let place = path.join(".");
         let by_name = base::masked::is_secret(key) && !public.contains(&key) && !key.starts_with("author_");
         let is_url = key.ends_with("webhook_url") || secret_urls.iter().any(|url| place.ends_with(url));
         let is_header =

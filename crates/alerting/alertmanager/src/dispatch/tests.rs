@@ -18,7 +18,8 @@ fn due(dispatcher: &mut Dispatcher, second: i64) -> Vec<(String, usize)> {
 
 #[test]
 fn a_group_waits_for_more_alerts() {
-    let (mut dispatcher, root) = (dispatcher(), root());
+    let mut dispatcher = dispatcher();
+    let root = root();
     dispatcher.insert(&root, &Arc::new(alert("A", "a", 100, 500, 100)), 100 * S).unwrap();
     dispatcher.insert(&root, &Arc::new(alert("A", "b", 105, 500, 105)), 105 * S).unwrap();
     dispatcher.insert(&root, &Arc::new(alert("B", "a", 108, 500, 108)), 108 * S).unwrap();
@@ -40,7 +41,8 @@ fn old_alerts_need_no_wait() {
 
 #[test]
 fn resolved_alerts_leave_the_group_once_they_are_notified() {
-    let (mut dispatcher, root) = (dispatcher(), root());
+    let mut dispatcher = dispatcher();
+    let root = root();
     dispatcher.insert(&root, &Arc::new(alert("A", "a", 100, 105, 105)), 105 * S).unwrap();
     let group = dispatcher.take_due(115 * S).pop().unwrap();
     dispatcher.insert(&root, &Arc::new(alert("A", "a", 116, 500, 116)), 116 * S).unwrap();
@@ -59,7 +61,9 @@ proptest::proptest! {
     fn earlier_outages_do_not_delay_the_first_notification(
         outages in proptest::collection::vec((0..90_i64, 11..200_i64, 0..2_usize, 0..3_u8), 2..6),
     ) {
-        let (mut dispatcher, root, mut now) = (dispatcher(), root(), 100);
+        let mut dispatcher = dispatcher();
+        let root = root();
+        let mut now = 100;
         for (pause, length, host, exit) in outages {
             now += pause;
             assert!(due(&mut dispatcher, now).is_empty());

@@ -73,7 +73,8 @@ impl Message {
 
     /// The number of alerts that fit, and their size. The first one always does.
     fn listed(&self, with_resolved: bool) -> (usize, usize) {
-        let (mut count, mut bytes) = (0, 0);
+        let mut count = 0;
+        let mut bytes = 0;
         for more in self.wanted(with_resolved).take(ALERTS_MAX).map(text_bytes) {
             if count > 0 && bytes + more > TEXT_BYTES_MAX {
                 break;
@@ -86,7 +87,8 @@ impl Message {
     /// Returns a copy that lists the first `count` wanted alerts. The rest are added to the summary of any
     /// alerts that were omitted before.
     fn shortened(&self, with_resolved: bool, count: usize) -> Self {
-        let (rest, before) = (self.wanted(with_resolved).skip(count), self.omitted.as_ref());
+        let rest = self.wanted(with_resolved).skip(count);
+        let before = self.omitted.as_ref();
         let omitted = OmittedAlerts {
             count: rest.clone().count() + before.map_or(0, |before| before.count),
             firing: rest.clone().filter(|alert| !alert.is_resolved(self.now_ns)).count()

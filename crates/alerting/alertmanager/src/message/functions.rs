@@ -24,7 +24,8 @@ pub const FUNCTIONS: &[Function] = &[
     function("title", TEXT, None, |_, args| Ok(Value::text(title(text(args, 0))))),
     function("trimSpace", TEXT, None, |_, args| Ok(Value::text(text(args, 0).trim().to_owned()))),
     function("join", &[Text, Any], None, |_, args| {
-        let (texts, separator) = (list_texts(args.get(1)), text(args, 0));
+        let texts = list_texts(args.get(1));
+        let separator = text(args, 0);
         let bytes = texts.iter().map(|text| text.len() + separator.len()).sum::<usize>();
         if bytes > TEXT_BYTES_MAX { Err(too_long()) } else { Ok(Value::text(texts.join(separator))) }
     }),

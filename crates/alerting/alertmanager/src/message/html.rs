@@ -152,7 +152,8 @@ fn in_url(text: &str, part: UrlPart, is_trusted: bool, html: &str) -> String {
             return REJECTED_URL.to_owned();
         }
     }
-    let (keeps_syntax, bytes) = (is_trusted || part != UrlPart::Query, text.as_bytes());
+    let keeps_syntax = is_trusted || part != UrlPart::Query;
+    let bytes = text.as_bytes();
     let mut encoded = String::with_capacity(bytes.len());
     for (at, byte) in bytes.iter().enumerate() {
         let is_escape = *byte == b'%'

@@ -102,7 +102,8 @@ impl Markup {
         if is_data.contains(&true) && is_url(text) && !text.contains(char::is_whitespace) {
             return self.escape(text);
         }
-        let (mut out, mut start) = (String::with_capacity(text.len()), 0);
+        let mut out = String::with_capacity(text.len());
+        let mut start = 0;
         for run in is_data.chunk_by(|a, b| a == b) {
             let range = start..start + run.len();
             start = range.end;

@@ -37,7 +37,9 @@ struct Formatter<'a> {
 
 impl Formatter<'_> {
     fn value(&mut self, name: &str) -> Result<String> {
-        let (templates, texts, message) = (self.templates, self.texts, self.message);
+        let templates = self.templates;
+        let texts = self.texts;
+        let message = self.message;
         let Some((name, text)) = texts.get_key_value(name) else { return Ok(String::new()) };
         if let Some(value) = self.formatted.get(name.as_str()) {
             return Ok(value.clone());
@@ -76,8 +78,10 @@ impl Templates {
         if texts.is_empty() {
             return Labels::default();
         }
-        let (templates, message) = (self, &message.excerpt(true));
-        let (formatted, open) = (BTreeMap::new(), Vec::new());
+        let templates = self;
+        let message = &message.excerpt(true);
+        let formatted = BTreeMap::new();
+        let open = Vec::new();
         let mut formatter = Formatter { templates, texts, message, formatted, bytes: 0, open };
         for name in texts.keys() {
             if let Err(error) = formatter.value(name) {

@@ -114,8 +114,8 @@ fn message_with_values(values: &[f64]) -> Message {
 
 #[test]
 fn each_default_text_has_the_name_summary_value_and_link_of_each_alert() {
-    let (templates, message) =
-        (Templates::parse(&BTreeMap::new()).unwrap(), message_with_values(&[0.64812, 1_234_567.0]));
+    let templates = Templates::parse(&BTreeMap::new()).unwrap();
+    let message = message_with_values(&[0.64812, 1_234_567.0]);
     let chats = ["slack", "mattermost", "rocketchat", "msteams", "msteamsv2"]
         .map(|name| format!("{name}.default.text"));
     let others = ["discord", "telegram", "webex", "wechat", "pushover", "sns"]

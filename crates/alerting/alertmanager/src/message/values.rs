@@ -30,8 +30,8 @@ pub fn json_name(field: &str) -> Option<String> {
 /// The root value (`.`) with which templates format `message`.
 pub fn data(message: &Message, markup: Markup) -> Value<'static> {
     let alerts = message.alerts.iter().map(|alert| alert_value(alert, message.now_ns, markup));
-    let (firing, count) =
-        (message.firing_count(), |count: usize| Value::Int(i64::try_from(count).unwrap_or(i64::MAX)));
+    let firing = message.firing_count();
+    let count = |count: usize| Value::Int(i64::try_from(count).unwrap_or(i64::MAX));
     // A common annotation has the same text in all alerts.
     let no_labels = Labels::default();
     let first_labels = message.alerts.first().map_or(&no_labels, |alert| &alert.labels);

@@ -61,7 +61,8 @@ pub fn must_be_stored(older: Option<&Alert>, alert: &Alert) -> bool {
 
 /// Makes the entries for posted `alerts`, whose lines must have the time `now_ns`.
 pub fn posted_entries<'a>(alerts: impl Iterator<Item = &'a Arc<Alert>>, now_ns: i64) -> Vec<Notification> {
-    let (mut entries, mut room) = (Vec::new(), 0);
+    let mut entries = Vec::new();
+    let mut room = 0;
     for alert in alerts {
         if alert.memory_bytes() > room {
             entries.push(entry(POSTED));

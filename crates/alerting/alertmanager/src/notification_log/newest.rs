@@ -235,7 +235,8 @@ pub struct NotificationLog {
 impl NotificationLog {
     /// An empty log whose memory goes to `charge`.
     pub fn new(charge: Charge) -> Self {
-        let (entries, order) = (BTreeMap::new(), BTreeSet::new());
+        let entries = BTreeMap::new();
+        let order = BTreeSet::new();
         Self {
             entries,
             order,
@@ -415,7 +416,8 @@ impl NotificationLog {
         self.set_ringing(key, firing, now_ns);
         if let Some(entry) = self.entries.get_mut(&key) {
             for alert in alerts {
-                let (fingerprint, starts_ns) = (alert.fingerprint(), alert.starts_ns.min(now_ns));
+                let fingerprint = alert.fingerprint();
+                let starts_ns = alert.starts_ns.min(now_ns);
                 let at = entry.firing.binary_search(&fingerprint).ok();
                 if let Some(since_ns) = at.and_then(|at| entry.since_ns.get_mut(at))
                     && *since_ns < starts_ns
@@ -492,7 +494,8 @@ impl NotificationLog {
 
     /// Whether `receiver` knows any of `alerts` in `group` as firing.
     pub fn knows_any(&self, receiver: &str, group: &str, alerts: &[&Alert]) -> bool {
-        let (receiver, group) = (hash(receiver), hash(group));
+        let receiver = hash(receiver);
+        let group = hash(group);
         let mut own = self.entries.range([receiver, group, 0]..=[receiver, group, u64::MAX]);
         own.any(|(_, last)| {
             !last.is_unanswered
@@ -529,7 +532,8 @@ impl NotificationLog {
 
     /// Records a notification whose message was composed at `sent_ns`, and returns its entry for the peers.
     pub fn insert(&mut self, sent_ns: i64, mut notification: Notification) -> SharedEntry {
-        let (key, mut entry) = (key_of(&notification.key), Entry::of(sent_ns, &mut notification));
+        let key = key_of(&notification.key);
+        let mut entry = Entry::of(sent_ns, &mut notification);
         if entry.is_unanswered {
             // Backdate the entry, so that another holder's successful delivery overrules it. It must still be
             // newer than the entry that it replaces.
@@ -552,7 +556,8 @@ impl NotificationLog {
 
     /// Remembers a notification that was read from the stored log. Its alerts are kept if there is memory for them.
     pub(super) fn restore(&mut self, sent_ns: i64, mut notification: Notification) {
-        let (key, mut entry) = (key_of(&notification.key), Entry::of(sent_ns, &mut notification));
+        let key = key_of(&notification.key);
+        let mut entry = Entry::of(sent_ns, &mut notification);
         let group_hash = u64::from_str_radix(&notification.group_hash, 16).unwrap_or(key[1]);
         let receiver =
             if notification.via.is_empty() { &notification.key.receiver } else { &notification.via };

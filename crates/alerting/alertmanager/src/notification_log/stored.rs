@@ -33,9 +33,11 @@ impl Notification {
         current: impl Fn(&Labels) -> Option<Arc<Alert>>,
         eraser: impl Fn(&Alert) -> Option<AlertEraser>,
     ) -> Self {
-        let (mut stored, mut echoes) = (self.clone(), Echoes::new([&self.answer, &self.error]));
+        let mut stored = self.clone();
+        let mut echoes = Echoes::new([&self.answer, &self.error]);
         // `confirmed` collects the labels of the alerts to which no delete request applies.
-        let (mut erasers, mut confirmed) = (Vec::new(), Vec::new());
+        let mut erasers = Vec::new();
+        let mut confirmed = Vec::new();
         let mut erase = |alert: Alert| {
             alert.quotes().for_each(|quote| echoes.find(quote));
             let Some(eraser) = eraser(&alert) else {

@@ -75,7 +75,8 @@ async fn states_from_before_a_rollback_are_dropped() {
     let group = GroupState::new(alert_state::Header { key: "g".to_owned(), ..Default::default() });
     // Entries of earlier releases name no incident.
     for (incident, groups_count) in [("key", 1), ("", 0)] {
-        let (store, tenant) = (MemoryStore::new(), Tenant::single());
+        let store = MemoryStore::new();
+        let tenant = Tenant::single();
         let sent = Notification { incident: incident.to_owned(), ..notification(&[], &["a"]) };
         write(&store, &tenant, S, &state_entries(&group, group.records())[0]).await.unwrap();
         write(&store, &tenant, 2 * S, &sent).await.unwrap();
@@ -86,7 +87,8 @@ async fn states_from_before_a_rollback_are_dropped() {
 
 #[tokio::test]
 async fn the_log_is_read_from_the_lines() {
-    let (store, tenant) = (MemoryStore::new(), Tenant::single());
+    let store = MemoryStore::new();
+    let tenant = Tenant::single();
     write(&store, &tenant, S, &notification(&["a"], &[])).await.unwrap();
     write(&store, &tenant, 2 * S, &notification(&["a", "b"], &[])).await.unwrap();
     let log = read(&store, &tenant, 3 * S, charge()).await.unwrap().0;
@@ -95,7 +97,8 @@ async fn the_log_is_read_from_the_lines() {
 
 #[tokio::test]
 async fn failures_are_listed_and_change_nothing() {
-    let (store, tenant) = (MemoryStore::new(), Tenant::single());
+    let store = MemoryStore::new();
+    let tenant = Tenant::single();
     let sent = Notification { answer: "200 OK".to_owned(), ..notification(&["a"], &[]) };
     let failed = Notification { error: "the service is busy".to_owned(), ..notification(&["a", "b"], &[]) };
     for (time, notification) in [(S, &sent), (2 * S, &failed), (3 * S, &sent), (4 * S, &failed)] {
@@ -119,7 +122,8 @@ async fn failures_are_listed_and_change_nothing() {
 
 #[tokio::test]
 async fn a_log_that_is_larger_than_the_memory_is_read_in_part_and_says_so() {
-    let (store, tenant) = (MemoryStore::new(), Tenant::single());
+    let store = MemoryStore::new();
+    let tenant = Tenant::single();
     let annotations = Labels::from_pairs([("text", "x".repeat(100_000).as_str())]);
     let of_group = |group: i64| {
         let alert =
@@ -142,7 +146,8 @@ async fn a_log_that_is_larger_than_the_memory_is_read_in_part_and_says_so() {
 
 #[test]
 fn groups_that_have_ended_are_forgotten_first() {
-    let (quotas, tenant) = (Quotas::default(), Tenant::single());
+    let quotas = Quotas::default();
+    let tenant = Tenant::single();
     let mut log = NotificationLog::new(quotas.charge(&tenant, ObjectKind::Alert));
     log.insert(0, notification(&["a"], &[]));
     for group in 0..20_000 {

@@ -74,7 +74,8 @@ impl LogWriter {
     fn take_batch(&self) -> Vec<WaitingLine> {
         let mut queue = self.queue.lock();
         queue.lines.retain(|(_, sender)| !sender.is_closed());
-        let (stream, mut bytes) = (queue.lines.first().map(|(line, _)| line.stream), 0);
+        let stream = queue.lines.first().map(|(line, _)| line.stream);
+        let mut bytes = 0;
         let batch = Vec::from_iter(queue.lines.extract_if(.., |(line, _)| {
             let fits = Some(line.stream) == stream && bytes < BATCH_BYTES;
             bytes += if fits { line.size_bytes() } else { 0 };

@@ -224,7 +224,8 @@ fn compose(
     mut headers: BTreeMap<String, String>,
     body: MimePart<'_>,
 ) -> Result<Mail> {
-    let (from, to) = (format.text(&config.from)?, format.text(&config.to)?);
+    let from = format.text(&config.from)?;
+    let to = format.text(&config.to)?;
     let id = format!("<{}.{:016x}@{}>", format.message.now_ns, rand::random::<u64>(), config.hello);
     for (name, text) in [("From", from.clone()), ("To", to.clone()), ("Message-Id", id)] {
         headers.entry(name.to_owned()).or_insert(text);

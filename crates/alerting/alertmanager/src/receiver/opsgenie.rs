@@ -115,7 +115,8 @@ impl OpsgenieConfig {
 /// Shortens the longest values, so that all names and values together are within the limit.
 fn fitting_details(details: BTreeMap<String, String>) -> Map<String, Value> {
     let names_chars: usize = details.keys().map(|name| name.chars().count()).sum();
-    let (count, mut chars_left) = (details.len(), DETAILS_CHARS_MAX.saturating_sub(names_chars));
+    let count = details.len();
+    let mut chars_left = DETAILS_CHARS_MAX.saturating_sub(names_chars);
     let mut details = Vec::from_iter(details);
     details.sort_by_cached_key(|(_, text)| text.chars().count());
     let fitting = details.into_iter().enumerate().map(|(at, (name, text))| {
@@ -168,7 +169,8 @@ impl Receiver for OpsgenieConfig {
     }
 
     fn requests(&self, format: &Formatter<'_>) -> Result<Vec<Request>> {
-        let (alias, base_url) = (format.message.group_hash(), self.api_url.trim_end_matches('/'));
+        let alias = format.message.group_hash();
+        let base_url = self.api_url.trim_end_matches('/');
         let plain = format.with(Markup::Plain);
         let authorization =
             format!("GenieKey {}", plain.text(&secret(&self.api_key, &self.api_key_file)?)?.trim());

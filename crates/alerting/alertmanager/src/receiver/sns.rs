@@ -77,7 +77,8 @@ impl Receiver for SnsConfig {
 
     /// The request has no URL where the settings have none.
     fn requests(&self, format: &Formatter<'_>) -> Result<Vec<Request>> {
-        let (topic, mut message) = (format.text(&self.topic_arn)?, format.required_text(&self.message)?);
+        let topic = format.text(&self.topic_arn)?;
+        let mut message = format.required_text(&self.message)?;
         let attributes =
             self.attributes.iter().map(|(name, text)| Ok((format.text(name)?, format.text(text)?)));
         let attributes = attributes.collect::<Result<Vec<_>>>()?;

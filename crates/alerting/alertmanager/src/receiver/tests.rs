@@ -580,7 +580,8 @@ async fn a_message_in_slack_can_be_changed() {
     let receiver = format!(
         "slack_configs: [{{app_token: t, app_url: '{first_url}/api/chat.postMessage', channel: '#a', update_message: true}}]"
     );
-    let (integration, mut memory) = (integration(&receiver), Memory::new());
+    let integration = integration(&receiver);
+    let mut memory = Memory::new();
     let mut asked = async |message: &Message| {
         notify(&integration, message, &mut memory).await.unwrap();
         let (head, body) = next(&mut requests).await;
@@ -637,7 +638,8 @@ async fn wechat_gets_a_token_first() {
         paths.push(head.split(' ').nth(1).unwrap().to_owned());
         assert!(!is_message || body.contains(r#""markdown":{"content":"[FIRING:1]"#), "{body}");
     }
-    let (get, send) = ("/cgi-bin/gettoken?corpsecret=s&corpid=c", "/cgi-bin/message/send?access_token=a%26b");
+    let get = "/cgi-bin/gettoken?corpsecret=s&corpid=c";
+    let send = "/cgi-bin/message/send?access_token=a%26b";
     assert_eq!(paths, [get, send, send, get, send]);
 }
 
@@ -674,7 +676,8 @@ async fn jira_has_one_issue_for_each_group() {
         "jira_configs: [{{api_url: '{url}/rest/api/2', project: OPS, issue_type: Bug, labels: [alert], \
         summary: {{template: '{{{{ .Status }}}}', enable_update: false}}, resolve_transition: Close, fields: {{customfield_1: {{value: a}}}}}}]"
     );
-    let (integration, mut memory) = (integration(&receiver), Memory::new());
+    let integration = integration(&receiver);
+    let mut memory = Memory::new();
 
     notify(&integration, &message(), &mut memory).await.unwrap();
     let first = asked(&mut requests, 2).await;

@@ -49,8 +49,8 @@ impl<'a> Formatter<'a> {
         } else {
             format(self.message)
         }?;
-        let (bytes, bytes_max) =
-            (self.bytes.fetch_add(text.len(), Ordering::Relaxed) + text.len(), self.bytes_max);
+        let bytes = self.bytes.fetch_add(text.len(), Ordering::Relaxed) + text.len();
+        let bytes_max = self.bytes_max;
         if bytes > bytes_max {
             return Err(Error::invalid(format!(
                 "the texts of the notification have {bytes} bytes, but the limit for its alerts is {bytes_max}; shorten its templates"

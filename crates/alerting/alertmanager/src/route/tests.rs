@@ -20,7 +20,8 @@ fn route() -> Route {
 }
 
 fn receivers(labels: &[(&str, &str)]) -> String {
-    let (route, labels) = (route(), Labels::from_pairs(labels.iter().copied()));
+    let route = route();
+    let labels = Labels::from_pairs(labels.iter().copied());
     route.matching(&labels).iter().map(|route| route.receiver.as_str()).collect::<Vec<_>>().join(",")
 }
 

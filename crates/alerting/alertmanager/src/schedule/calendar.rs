@@ -42,14 +42,16 @@ pub fn occurrences(
     range: TimeRange,
     limit: usize,
 ) -> Result<Vec<Occurrence>> {
-    let (text, mut budget) = (syntax::unfold(file), Budget::default());
+    let text = syntax::unfold(file);
+    let mut budget = Budget::default();
     let components = syntax::components(&text)?;
     let [start, end] =
         [range.start_ns, range.end_ns].map(|ns| EPOCH.saturating_add(SignedDuration::from_nanos(ns)));
     let zones = Zones::new(&components, default_zone, end.saturating_add(DAY * 366), &mut budget);
     // Group the events by UID. Each group is keyed by the position of its first event, which preserves the
     // order of the file.
-    let (mut by_uid, mut positions) = (BTreeMap::<usize, Vec<Event<'_>>>::new(), HashMap::new());
+    let mut by_uid = BTreeMap::<usize, Vec<Event<'_>>>::new();
+    let mut positions = HashMap::new();
     for (at, component) in components.iter().enumerate().filter(|(_, one)| one.is("VEVENT")) {
         let event =
             Event::parse(component, &zones).map_err(|error| in_event(&component.text("SUMMARY"), &error))?;
@@ -138,7 +140,8 @@ impl Expansion {
         self.budget.spend(changes.len())?;
         // `moves` has the changes that also shift all later occurrences, each with its offset. `margin`
         // widens the window enough to include occurrences that reach into the range, or are shifted into it.
-        let (mut moves, mut margin) = (BTreeMap::new(), series.length.total().abs());
+        let mut moves = BTreeMap::new();
+        let mut margin = series.length.total().abs();
         for (time, event) in changes.iter().filter(|(_, event)| event.changes_future) {
             let distance = event.start.on_clock_of(&series.start).duration_since(*time);
             margin = margin.max(distance.abs() + event.length.total().abs());

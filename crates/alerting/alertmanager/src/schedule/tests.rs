@@ -116,8 +116,10 @@ fn shifts_are_those_of_the_naive_algorithm() {
     let hour = |hours: i64| ns("2026-03-27T00:00:00Z") + hours * 60 * MINUTE_NS;
     for _ in 0..300 {
         let overrides = (0..random.random_range(0..25)).map(|id| {
-            let (starts, hours_max) = (random.random_range(0..100), random.random_range(1..40));
-            let (starts_ns, ends_ns) = (hour(starts), hour(starts + random.random_range(1..=hours_max)));
+            let starts = random.random_range(0..100);
+            let hours_max = random.random_range(1..40);
+            let starts_ns = hour(starts);
+            let ends_ns = hour(starts + random.random_range(1..=hours_max));
             Override {
                 id: id.to_string(),
                 schedule: "s".to_owned(),
@@ -128,7 +130,8 @@ fn shifts_are_those_of_the_naive_algorithm() {
             }
         });
         let overrides: Vec<_> = overrides.collect();
-        let (start_ns, end_ns) = (hour(random.random_range(0..50)), hour(random.random_range(50..120)));
+        let start_ns = hour(random.random_range(0..50));
+        let end_ns = hour(random.random_range(50..120));
         let expected = naive_shifts(&schedule, &overrides, start_ns, end_ns);
         assert_eq!(schedule.shifts(&overrides, start_ns, end_ns), expected, "{overrides:?}");
     }

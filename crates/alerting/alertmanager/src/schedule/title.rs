@@ -41,7 +41,8 @@ impl<'a> People<'a> {
             .map(|word| word.trim_end_matches("'s").trim_end_matches("’s"))
             .filter(|word| !word.is_empty())
             .collect();
-        let (mut named, mut rest) = (BTreeSet::new(), &words[..]);
+        let mut named = BTreeSet::new();
+        let mut rest = &words[..];
         while let Some(word) = rest.first() {
             let mut counts = (1..=rest.len().min(NAME_WORDS_MAX)).rev();
             let longest = counts.find_map(|count| Some((count, self.called(&rest[..count].join(" "))?)));

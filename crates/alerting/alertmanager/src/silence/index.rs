@@ -45,7 +45,8 @@ impl CompiledSilence {
     /// # Errors
     /// [`base::ErrorKind::Invalid`] for an invalid regular expression, and the errors of `check_memory`.
     pub fn new(silence: Silence, check_memory: &dyn Fn(u64) -> Result<()>) -> Result<Self> {
-        let (mut conditions, mut bytes) = (Vec::new(), 0);
+        let mut conditions = Vec::new();
+        let mut bytes = 0;
         for matcher in &silence.matchers {
             let condition = Condition::new(matcher)?;
             bytes += condition.memory_bytes();

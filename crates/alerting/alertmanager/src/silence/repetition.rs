@@ -42,7 +42,8 @@ impl TryFrom<RepetitionConfig> for Repetition {
     type Error = Error;
 
     fn try_from(config: RepetitionConfig) -> Result<Self> {
-        let (start, end) = (minute(&config.start_time)?, minute(&config.end_time)?);
+        let start = minute(&config.start_time)?;
+        let end = minute(&config.end_time)?;
         if start >= DAY_MINUTES {
             let text = format!("startTime {:?} must be a time between 00:00 and 23:59", config.start_time);
             return Err(Error::invalid(text));
@@ -71,7 +72,8 @@ impl Repetition {
         // Yesterday's occurrence may still be in force, and every weekday occurs within the next seven days.
         let days = (-1..=7).filter_map(|days| now.date().checked_add(Span::new().days(days)).ok());
         days.filter(|day| self.begins_on(*day)).find_map(|day| {
-            let (start_ns, end_ns) = (self.time_ns(day, self.minutes.0)?, self.time_ns(day, self.minutes.1)?);
+            let start_ns = self.time_ns(day, self.minutes.0)?;
+            let end_ns = self.time_ns(day, self.minutes.1)?;
             // An occurrence that a change of the clocks skips entirely is empty, and is left out.
             (end_ns > now_ns && start_ns < end_ns).then_some((start_ns, end_ns))
         })

@@ -27,7 +27,8 @@ impl Silences {
     fn set(&mut self, silence: Silence, now_ns: i64, new_id: &str) -> Result<String> {
         let known = self.get(&silence.id).cloned();
         let silence = silence.settled(known.as_ref().map(|known| &*known.silence), now_ns, new_id)?;
-        let (id, compiled) = (silence.id.clone(), CompiledSilence::new(silence, &|_| Ok(()))?);
+        let id = silence.id.clone();
+        let compiled = CompiledSilence::new(silence, &|_| Ok(()))?;
         compiled.check_matchers()?;
         if let Some(known) = known.filter(|known| known.silence.id != id) {
             self.insert(known.with(known.silence.expired(now_ns).unwrap()));
@@ -50,7 +51,8 @@ impl Silences {
 
 #[test]
 fn silences_match_while_they_are_active() {
-    let (mut silences, labels) = (Silences::default(), Labels::from_pairs([("host", "db1")]));
+    let mut silences = Silences::default();
+    let labels = Labels::from_pairs([("host", "db1")]);
     let id = silences.set(silence("host", "db.*", 10, 20), 0, "a").unwrap();
     let matching = |silences: &Silences, second: i64| silences.matching(&labels, second * S).len();
     assert_eq!((matching(&silences, 9), matching(&silences, 10), matching(&silences, 20)), (0, 1, 0));
@@ -84,10 +86,12 @@ fn an_update_keeps_the_id_if_the_start_is_in_the_same_second() {
 
 #[test]
 fn a_silence_can_repeat() {
-    let (mut silences, labels) = (Silences::default(), Labels::from_pairs([("host", "db1")]));
+    let mut silences = Silences::default();
+    let labels = Labels::from_pairs([("host", "db1")]);
     let repeats = serde_json::from_str(r#"{"startTime": "01:00", "endTime": "02:00"}"#).unwrap();
     // From half past one on the first day until half past one on the third.
-    let (starts, ends) = (90 * 60, 90 * 60 + 2 * 86_400);
+    let starts = 90 * 60;
+    let ends = 90 * 60 + 2 * 86_400;
     let silence = Silence { repeats: Some(repeats), ..silence("host", "db.*", starts, ends) };
     let id = silences.set(silence, 0, "a").unwrap();
     let state = |minute: i64| silences.silence(&id).state(minute * 60 * S);
@@ -122,7 +126,8 @@ fn invalid_silences_are_refused() {
 #[test]
 fn the_index_finds_what_the_matchers_of_all_silences_find() {
     let mut random = rand::rngs::StdRng::seed_from_u64(51);
-    let (names, values) = (["a", "b", "c"], ["", "x", "X", "xy", "y", "x\ny", "ä"]);
+    let names = ["a", "b", "c"];
+    let values = ["", "x", "X", "xy", "y", "x\ny", "ä"];
     let patterns =
         ["", "x", "x|y", "x|", "x.*", ".+", ".*y", "(?i)x", "[^x]", "x?y?", "(x)(.)y", "ä+", "^x$", r"x\b"];
     let mut silences = Silences::default();

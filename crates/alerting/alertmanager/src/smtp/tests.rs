@@ -10,7 +10,9 @@ const CHALLENGE: &str = "PDE4OTYuNjk3MTcwOTUyQHBvc3RvZmZpY2UucmVzdG9uLm1jaS5uZXQ
 /// said.
 async fn answer(stream: &mut (impl AsyncRead + AsyncWrite + Unpin), greeting: &str) -> Vec<String> {
     let mut stream = BufStream::new(stream);
-    let (mut heard, mut is_data, mut is_challenged) = (Vec::new(), false, false);
+    let mut heard = Vec::new();
+    let mut is_data = false;
+    let mut is_challenged = false;
     loop {
         let mut line = String::new();
         if stream.read_line(&mut line).await.unwrap_or(0) == 0 {

@@ -61,9 +61,11 @@ pub(crate) async fn erase_acknowledged_labels(documents: &Documents, erasure: &E
     let name = &Document::Acknowledgements.name(erasure.tenant());
     let erased = documents.change(name, |turn| async move {
         let Some(document) = documents.read(name).await? else { return Ok(Some(())) };
-        let (version, values) = (document.version, erasure.values.clone());
+        let version = document.version;
+        let values = erasure.values.clone();
         let erase = move || -> Result<Option<Vec<u8>>> {
-            let (mut all, mut has_changed) = (from_json::<Vec<Acknowledgement>>(&document.content)?, false);
+            let mut all = from_json::<Vec<Acknowledgement>>(&document.content)?;
+            let mut has_changed = false;
             for one in &mut all {
                 has_changed |=
                     one.labels.take_if(|labels| values.covers_labels(Labels::as_ref(labels))).is_some();
@@ -177,7 +179,8 @@ impl State {
         let new: Vec<_> = alerts.iter().filter(|alert| self.acknowledgement(alert).is_none()).collect();
         let Acknowledgements { all, by_time, .. } = &self.acknowledgements;
         let limit = ObjectKind::Acknowledgement.limits(&self.quotas.limits(&self.tenant)).count;
-        let (mut count, mut removed) = (all.len() + new.len(), Vec::new());
+        let mut count = all.len() + new.len();
+        let mut removed = Vec::new();
         // Go from the oldest acknowledgement until one is within the history period and the count is within
         // the limit. Keep those that still apply to a firing alert.
         for one in by_time.iter().filter_map(|(time_ns, alert)| all.get(&(*alert, *time_ns))) {
@@ -229,8 +232,8 @@ impl Alertmanager {
             if by.trim().is_empty() || by.chars().count() > NAME_CHARS_MAX {
                 return Err(Error::invalid(format!("by must be a name of 1 to {NAME_CHARS_MAX} characters")));
             }
-            let (alerts, now_ns) =
-                (self.firing(fingerprints, policy).await?, self.shared.environment.clock.now_ns());
+            let alerts = self.firing(fingerprints, policy).await?;
+            let now_ns = self.shared.environment.clock.now_ns();
             let add = |state: &State, _| state.plan_acknowledgements(&alerts, by.trim(), now_ns);
             self.shared.change_list(&ACKNOWLEDGEMENTS, &add).await
         })
@@ -293,7 +296,8 @@ impl Alertmanager {
             }
         };
         if !policy.is_unrestricted() {
-            let (policy, wanted) = (policy.clone(), fingerprints.clone());
+            let policy = policy.clone();
+            let wanted = fingerprints.clone();
             let is_wanted = move |alert: &Arc<Alert>| {
                 policy
                     .alert_labels(&alert.labels)

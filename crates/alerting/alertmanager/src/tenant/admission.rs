@@ -125,10 +125,11 @@ impl Alertmanager {
         accepted: &mut AcceptedAlerts,
     ) -> Result<()> {
         let shared = &self.shared;
-        let (now_ns, limits) =
-            (shared.environment.clock.now_ns(), shared.environment.quotas.limits(&shared.tenant));
+        let now_ns = shared.environment.clock.now_ns();
+        let limits = shared.environment.quotas.limits(&shared.tenant);
         let timeout_ns = self.setup().config.global.resolve_timeout.ns();
-        let (mut problems, mut total) = (Problems::default(), 0);
+        let mut problems = Problems::default();
+        let mut total = 0;
         let arrival = Arc::new(shared.erasures.begin_reading(&shared.tenant, Vec::new(), now_ns));
         let complete = |alert: PostedAlert| {
             let alert = Alert::new(alert, now_ns, timeout_ns);
@@ -178,8 +179,8 @@ impl Alertmanager {
 impl AlertmanagerState {
     /// Lets a built-in `alert` fire for `valid_ns` from now on.
     pub(super) fn raise(&self, alert: PostedAlert, valid_ns: i64) {
-        let (now_ns, limits) =
-            (self.environment.clock.now_ns(), self.environment.quotas.limits(&self.tenant));
+        let now_ns = self.environment.clock.now_ns();
+        let limits = self.environment.quotas.limits(&self.tenant);
         let alert = PostedAlert { generator_url: self.environment.external_url.clone(), ..alert };
         self.state.lock().admit_all(vec![(Alert::new(alert, now_ns, valid_ns), false)], &limits, now_ns);
         self.has_changed.notify_one();
@@ -190,7 +191,8 @@ impl State {
     /// Admits alerts whose sender waits for no response, and reports any rejections. The flag with each alert
     /// is the `is_unconfirmed` argument of [`State::admit`].
     pub(super) fn admit_all(&mut self, alerts: Vec<(Alert, bool)>, limits: &Limits, now_ns: i64) {
-        let (mut problems, total) = (Problems::default(), alerts.len());
+        let mut problems = Problems::default();
+        let total = alerts.len();
         for (alert, is_unconfirmed) in alerts {
             let labels = alert.labels.clone();
             if let Err(error) = alert.check().and_then(|()| self.admit(alert, limits, now_ns, is_unconfirmed))
@@ -246,7 +248,8 @@ impl State {
             self.alerts.put(alert.clone())?;
         }
         let setup = self.setup().clone();
-        let (root, rules) = (&setup.config.route, &setup.config.inhibit_rules);
+        let root = &setup.config.route;
+        let rules = &setup.config.inhibit_rules;
         if older.is_none() {
             self.report_alias(&alert, now_ns);
         }
@@ -294,10 +297,8 @@ impl State {
     /// fit, ended alerts and then old log entries are evicted, at most `EVICTIONS_MAX` in total.
     fn store_or_make_room(&mut self, alert: &Arc<Alert>, limits: &Limits, now_ns: i64) -> Result<()> {
         let older_bytes = self.alerts.get(&alert.labels).map(|older| older.size_bytes());
-        let (count_max, bytes_max) = (
-            limit!(limits.alertmanager_max_alerts_count),
-            limit!(limits.alertmanager_max_alerts_size_bytes, bytes),
-        );
+        let count_max = limit!(limits.alertmanager_max_alerts_count);
+        let bytes_max = limit!(limits.alertmanager_max_alerts_size_bytes, bytes);
         let grows = older_bytes.is_none_or(|bytes| alert.size_bytes() > bytes);
         let mut evictions = 0..EVICTIONS_MAX;
         loop {
@@ -405,7 +406,8 @@ impl State {
             let indexed = self.inhibitors.replace(&setup.config.inhibit_rules, Some(alert), alert);
             // A resolution that one group has yet to send must not be added again to the groups that have
             // already sent it.
-            let (root, mut done) = (&setup.config.route, Vec::new());
+            let root = &setup.config.route;
+            let mut done = Vec::new();
             if alert.is_resolved(began_ns) {
                 let fingerprint = alert.fingerprint();
                 done.extend(
@@ -442,8 +444,11 @@ impl State {
     /// Keeps the alerts of an earlier `group` that receivers know as firing but that the new routes send
     /// elsewhere, so that their resolution is still notified. Returns the total number of alerts in `group`.
     fn keep_departed(&mut self, group: AlertGroup, problems: &mut Problems, now_ns: i64) -> usize {
-        let (id, setup) = (group.id.clone(), self.setup().clone());
-        let (open, alerts, root) = (self.open_alerts(&id), group.into_alerts(), &setup.config.route);
+        let id = group.id.clone();
+        let setup = self.setup().clone();
+        let open = self.open_alerts(&id);
+        let alerts = group.into_alerts();
+        let root = &setup.config.route;
         let stays = |alert: &Alert| self.alerts.get(&alert.labels).is_some() && id.gets(root, &alert.labels);
         for alert in alerts.iter().filter(|alert| open.contains(&alert.fingerprint()) && !stays(alert)) {
             if let Err(error) = self.dispatcher.insert_departed(root, &id, alert, now_ns) {

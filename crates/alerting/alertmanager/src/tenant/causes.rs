@@ -114,7 +114,8 @@ impl AllWaiting {
         let nothing = Waiting::default();
         let has_failure = alerts.iter().any(|alert| alert.failure.is_some());
         let waiting = if has_failure { self.at(shared, receiver) } else { &nothing };
-        let (mut chosen, mut held) = (Vec::with_capacity(alerts.len()), BTreeMap::new());
+        let mut chosen = Vec::with_capacity(alerts.len());
+        let mut held = BTreeMap::new();
         for alert in alerts {
             match waiting.causes.get(&alert.labels) {
                 Some(cause) => {
@@ -180,10 +181,11 @@ impl AlertmanagerState {
         };
         let is_suppressed = self.are_suppressed(&alerts, now_ns);
         let candidates = alerts.into_iter().zip(is_suppressed).filter_map(|(alert, is_suppressed)| {
-            let (failure, routes, fingerprint) =
-                (alert.failure.as_ref()?, routes(alert), alert.fingerprint());
-            let (knows_firing, knows_end) =
-                (told.firing.contains(&fingerprint), told.resolved.contains(&fingerprint));
+            let failure = alert.failure.as_ref()?;
+            let routes = routes(alert);
+            let fingerprint = alert.fingerprint();
+            let knows_firing = told.firing.contains(&fingerprint);
+            let knows_end = told.resolved.contains(&fingerprint);
             let is_kept = |route: &&Route| {
                 // The wait is limited: the first repeated notification includes the alert.
                 route.wait_for_cause.unwrap_or(failure.waits_for_cause)
@@ -300,7 +302,8 @@ impl Candidate<'_> {
     /// Whether this alert may wait for `other`, an alert about a service that makes it fail. `other` must be
     /// close in time and at least as severe, and its access policy must permit this alert's labels.
     fn can_wait_for(&self, other: &Self, shared: &SharedNames<'_>) -> bool {
-        let (own, cause) = (self.alert, other.alert);
+        let own = self.alert;
+        let cause = other.alert;
         let is_near = cause.starts_ns >= own.starts_ns - NEAR_NS && cause.ends_ns >= own.starts_ns;
         let is_as_severe = own.labels.get(SEVERITY) == cause.labels.get(SEVERITY)
             || match (severity(&own.labels), severity(&cause.labels)) {

@@ -255,7 +255,8 @@ impl AlertmanagerState {
                 return Outcome::Deferred;
             }
         }
-        let (deadline, logging) = (Instant::now() + retry_time, &tokio::sync::Mutex::new(()));
+        let deadline = Instant::now() + retry_time;
+        let logging = &tokio::sync::Mutex::new(());
         let attempts = &Attempts { setup, group, recipients, deadline, is_first_turn: turn == 0, logging };
         let mut deliveries = Vec::with_capacity(targets.len());
         for (target, claim) in targets.iter().zip(claims) {
@@ -291,7 +292,8 @@ impl AlertmanagerState {
         message: &Message,
         claim: Claim<'_>,
     ) -> Outcome {
-        let (key, began_at) = (target.key(message), Instant::now());
+        let key = target.key(message);
+        let began_at = Instant::now();
         let sent_ns = || self.state.lock().log.sent_ns(&key);
         // Wait while a later holder is sending the notification.
         while claim.is_taken_over(self.turn().unwrap_or(0), sent_ns()) {
@@ -336,7 +338,8 @@ impl AlertmanagerState {
         recipients: &'a Recipients,
         route: &Route,
     ) -> Vec<Target<'a>> {
-        let (mut targets, mut entry) = (Vec::new(), None);
+        let mut targets = Vec::new();
+        let mut entry = None;
         for receiver in &recipients.names {
             for integration in setup.receivers.get(receiver).into_iter().flatten() {
                 let entry = entry.get_or_insert_with(|| notification(integration, message));
@@ -359,7 +362,8 @@ impl AlertmanagerState {
         route: &Route,
         recipients: &Recipients,
     ) -> Option<Reason> {
-        let (is_first_turn, state) = (self.turn() == Some(0), self.state.lock());
+        let is_first_turn = self.turn() == Some(0);
+        let state = self.state.lock();
         // A later holder keeps resolved alerts for longer, so their resolution may have been sent before the
         // newest entry.
         let tells_ends = integration.sends_resolved && (is_first_turn || state.log.awaits_end(entry));
@@ -429,7 +433,8 @@ impl AlertmanagerState {
         }
         let (incident, has_own_key) = self.incident(target, message);
         let target = &Target { incident: &incident, has_own_key, ..*target };
-        let (mut sent, mut memory) = (None, Memory::new());
+        let mut sent = None;
+        let mut memory = Memory::new();
         if target.integration.sends_resolved || message.is_firing() {
             memory = self.state.lock().log.memory(&key);
             sent = self.send(attempts, target, message, &mut memory).await.transpose();
@@ -499,13 +504,15 @@ impl AlertmanagerState {
     async fn is_outdated_here(self: &Arc<Self>, setup: &Setup, group: &DueGroup, message: &Message) -> bool {
         let now_ns = self.environment.clock.now_ns();
         let firing = message.alerts.iter().filter(|alert| !alert.is_resolved(message.now_ns));
-        let (shared, labels) = (self.clone(), Vec::from_iter(firing.map(|alert| alert.labels.clone())));
+        let shared = self.clone();
+        let labels = Vec::from_iter(firing.map(|alert| alert.labels.clone()));
         let silences =
             base::task::run_blocking(move || shared.silences_of(&Vec::from_iter(&labels), now_ns)).await;
         let mut state = self.state.lock();
         // An alert that has resolved in the meantime is still sent; otherwise a short-lived alert would never
         // be.
-        let (at_ns, known) = (message.now_ns, state.known_events(group));
+        let at_ns = message.now_ns;
+        let known = state.known_events(group);
         // The message is wrong about an alert if the newest version disagrees on whether it was resolved at
         // `at_ns`. The exception is an event alert that is deliberately sent as firing, because it is known
         // or awaits its turn.
@@ -541,22 +548,25 @@ impl AlertmanagerState {
     pub(super) async fn log_at(&self, notification: &Notification, time_ns: i64) {
         let current = |labels: &Labels| self.state.lock().alerts.get(labels).cloned();
         let line = LogLine::new(time_ns, &notification.stored_form(current, |alert| self.eraser(alert)));
-        let (line, writer) = (Arc::new(line), self.writer.clone());
+        let line = Arc::new(line);
+        let writer = self.writer.clone();
         if let Ok(Ok(())) = tokio::time::timeout(LOG_WAIT_MAX, writer.write(&line)).await {
             return;
         }
         // Retry in the background: for `LOG_RETRY_TIME` if the line fits into the memory for unlogged
         // entries, and only briefly otherwise.
         let kib = u32::try_from((line.size_bytes() + DELIVERY_BYTES) >> 10).unwrap_or(u32::MAX);
-        let (room, tenant) = (self.unlogged.clone().try_acquire_many_owned(kib), self.tenant.clone());
+        let room = self.unlogged.clone().try_acquire_many_owned(kib);
+        let tenant = self.tenant.clone();
         let NotificationKey { receiver, integration, .. } = notification.key.clone();
         let is_open =
             !integration.is_empty() && !notification.firing.is_empty() && notification.error.is_empty();
-        let (incident, warnings) =
-            (notification.incident.clone(), self.environment.registry.warnings().clone());
+        let incident = notification.incident.clone();
+        let warnings = self.environment.registry.warnings().clone();
         let subject = format!("{tenant} {receiver} {integration} {incident} {time_ns}");
         base::task::spawn_job("notification_log", async move {
-            let (mut backoff, mut cause) = (Backoff::new(RETRY_PAUSE, RETRY_PAUSE_MAX), None);
+            let mut backoff = Backoff::new(RETRY_PAUSE, RETRY_PAUSE_MAX);
+            let mut cause = None;
             let retries = async {
                 while let Err(error) = writer.write(&line).await {
                     if cause.replace(error.to_string()).is_none() && is_open {
@@ -587,12 +597,14 @@ impl AlertmanagerState {
         memory: &mut Memory,
     ) -> Result<Option<String>> {
         let Attempts { setup, group, deadline, .. } = *attempts;
-        let (mut backoff, latest) = (Backoff::new(RETRY_PAUSE, RETRY_PAUSE_MAX), latest_start(deadline));
+        let mut backoff = Backoff::new(RETRY_PAUSE, RETRY_PAUSE_MAX);
+        let latest = latest_start(deadline);
         let newest_ns = || self.state.lock().log.sent_ns(&target.key(message));
         // `known_ns` is the time of the log entry that this delivery last saw, so a change means that another
         // delivery has written one. `is_noted` is set if an unanswered attempt need not be recorded: it
         // already was, or this is only a repeat.
-        let (mut known_ns, mut is_noted) = (newest_ns(), target.reason == Reason::Repeated);
+        let mut known_ns = newest_ns();
+        let mut is_noted = target.reason == Reason::Repeated;
         let is_needless = |known_ns| {
             !self.is_holder()
                 || (newest_ns() != known_ns && !self.state.lock().log.is_unanswered(&target.key(message)))
@@ -664,7 +676,8 @@ impl AlertmanagerState {
         memory: &mut Memory,
         slot: Slot<'_>,
     ) -> Result<String> {
-        let (integration, registry) = (target.integration, &self.environment.registry);
+        let integration = target.integration;
+        let registry = &self.environment.registry;
         registry.counter(&SENT, &[integration.kind()]).inc();
         let answer = Box::pin(self.request(setup, target, message, group, memory, &slot)).await;
         slot.place.leave(answer.is_ok());
@@ -702,7 +715,8 @@ impl AlertmanagerState {
     /// Counts an attempt of `integration` against the tenant's current rate limit, and returns clients that
     /// apply the tenant's current firewall.
     fn clients_for(&self, integration: &Integration) -> Result<Arc<Clients>> {
-        let (environment, kind) = (&self.environment, integration.kind());
+        let environment = &self.environment;
+        let kind = integration.kind();
         let limits = environment.quotas.limits(&self.tenant);
         let taken = self.delivery.take_rate(&limits, kind, environment.clock.now_ns());
         taken.inspect_err(|_| environment.registry.counter(&RATE_LIMITED, &[kind]).inc())?;

@@ -24,7 +24,8 @@ impl Node {
     fn new(objects: &Bucket) -> Self {
         let bucket = objects.reconnect();
         let environment = Arc::into_inner(environment(&bucket, &Arc::new(MemoryStore::new()))).unwrap();
-        let (clock, quotas) = (environment.clock.clone(), environment.quotas.clone());
+        let clock = environment.clock.clone();
+        let quotas = environment.quotas.clone();
         bucket.set_clock(clock.clone());
         bucket.set_other_servers(|| OtherServers::Announcing);
         let service = AlertmanagerService::new(environment, ConfigFiles::without_receiver().setup().unwrap());
@@ -46,7 +47,8 @@ impl Node {
 
 #[tokio::test]
 async fn the_first_request_of_each_tenant_after_a_pause_knows_the_silences_of_other_servers() {
-    let (objects, tenants) = (Bucket::memory(), ["a", "b"].map(|name| Tenant::new(name).unwrap()));
+    let objects = Bucket::memory();
+    let tenants = ["a", "b"].map(|name| Tenant::new(name).unwrap());
     let [paused, other] = [(); 2].map(|()| Node::new(&objects));
     for tenant in &tenants {
         assert_eq!(paused.silence_count(tenant).await, 0);
@@ -62,7 +64,8 @@ async fn the_first_request_of_each_tenant_after_a_pause_knows_the_silences_of_ot
 
 #[tokio::test(start_paused = true)]
 async fn nodes_follow_twenty_writers_and_the_removal_of_the_tenant() {
-    let (objects, tenant) = (Bucket::memory(), Tenant::single());
+    let objects = Bucket::memory();
+    let tenant = Tenant::single();
     let nodes = [(); 2].map(|()| Node::new(&objects));
     for node in &nodes {
         base::task::spawn("alertmanager_refresh", node.service.clone().follow());
@@ -128,7 +131,8 @@ impl DeletedValues for OfAnna {
 
 #[tokio::test]
 async fn a_deletion_erases_the_labels_in_acknowledgements() {
-    let (objects, deletion) = (Bucket::memory(), Arc::new(OfAnna(Tenant::single())));
+    let objects = Bucket::memory();
+    let deletion = Arc::new(OfAnna(Tenant::single()));
     let documents = Documents::open(&objects, StateKind::Acknowledgements);
     let acknowledged = [(1, "anna"), (2, "ben")].map(|(alert, user)| {
         let labels = Some(Labels::from_pairs([("user", user)]));
@@ -136,7 +140,8 @@ async fn a_deletion_erases_the_labels_in_acknowledgements() {
     });
     let store = |_| Ok(Edit::Replace(serde_json::to_vec(&acknowledged).unwrap(), ()));
     documents.update("fake/acknowledgements", store).await.unwrap();
-    let (stage, signal) = (ErasureStage::Due, Signal::Line);
+    let stage = ErasureStage::Due;
+    let signal = Signal::Line;
     let erasure = Erasure { stage, signal, created_ns: 2, rows: deletion.clone(), values: deletion };
     StoredObjects(Node::new(&objects).service).erase(&erasure).await.unwrap();
     for object in objects.list("alerts").await.unwrap() {

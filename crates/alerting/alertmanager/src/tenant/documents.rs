@@ -37,7 +37,8 @@ impl Alertmanager {
 /// Reads what other servers have changed for `alertmanagers`. Returns a transient error if there was one, and
 /// logs other errors.
 pub(crate) async fn refresh_all(documents: &Documents, alertmanagers: Vec<Arc<Alertmanager>>) -> Result<()> {
-    let (versions, mut result) = (documents.watched_versions("").await?, Ok(()));
+    let versions = documents.watched_versions("").await?;
+    let mut result = Ok(());
     for alertmanager in alertmanagers {
         match alertmanager.refresh(&versions).await {
             Ok(()) => {}

@@ -29,7 +29,8 @@ impl State {
         for receiver in self.log.recipients(&group.id) {
             for integration in self.setup().receivers.get(receiver).into_iter().flatten() {
                 let Some(entry) = self.log.open(&group.id, receiver, &integration.name) else { continue };
-                let (receiver, name) = (receiver.to_owned(), integration.name.clone());
+                let receiver = receiver.to_owned();
+                let name = integration.name.clone();
                 let key = NotificationKey { receiver, integration: name, group: group.id.to_string() };
                 open.extend((!self.log.is_unanswered(&key)).then_some((integration, entry)));
             }
@@ -52,7 +53,8 @@ impl State {
                 .get(&alert.labels)
                 .is_none_or(|own| own.is_resolved(now_ns) && own.ends_ns < alert.starts_ns)
         });
-        let (setup, limits) = (self.setup().clone(), self.quotas.limits(&self.tenant));
+        let setup = self.setup().clone();
+        let limits = self.quotas.limits(&self.tenant);
         self.admit_all(unseen.iter().map(|alert| (alert.clone(), false)).collect(), &limits, now_ns);
         for alert in &unseen {
             let Some(stored) = self.alerts.get(&alert.labels).cloned() else { continue };
@@ -78,7 +80,9 @@ impl AlertmanagerState {
         if !group.alerts.iter().any(|alert| alert.is_about_event()) {
             return;
         }
-        let (mut notified, mut due, mut prolonged) = (Vec::new(), Vec::new(), Vec::new());
+        let mut notified = Vec::new();
+        let mut due = Vec::new();
+        let mut prolonged = Vec::new();
         let is_known = state.known_events(group);
         for (at, alert) in group.alerts.iter().enumerate().filter(|(_, alert)| alert.is_about_event()) {
             let events = state.rule_groups.awaiting(&alert.labels, &group.id);
@@ -111,7 +115,8 @@ impl AlertmanagerState {
 
     /// Stores that `events` have had their turn in `group`, and tells the peers.
     pub(super) fn note_turns(self: &Arc<Self>, state: &mut State, group: &GroupId, events: &[Occurrence]) {
-        let (setup, now_ns) = (state.setup().clone(), self.environment.clock.now_ns());
+        let setup = state.setup().clone();
+        let now_ns = self.environment.clock.now_ns();
         let mut changes = BTreeMap::<&str, GroupState>::new();
         for event in events {
             let all = groups_of(&setup.config.route, &event.labels);

@@ -78,7 +78,8 @@ impl Alertmanager {
             let state = self.shared.state.lock();
             (state.main_setup().clone(), state.fragments.by_name.clone())
         };
-        let (mut by_name, mut errors) = (BTreeMap::new(), BTreeMap::new());
+        let mut by_name = BTreeMap::new();
+        let mut errors = BTreeMap::new();
         for (name, text) in texts {
             let previous = known.get(&name);
             match text.and_then(|text| self.shared.fragment(text, previous, &main)) {
@@ -114,7 +115,8 @@ impl AlertmanagerState {
         if let Some(same) = previous.filter(|previous| previous.text == text) {
             return Ok(same.clone());
         }
-        let (quotas, kind) = (&self.environment.quotas, ObjectKind::AlertmanagerConfig);
+        let quotas = &self.environment.quotas;
+        let kind = ObjectKind::AlertmanagerConfig;
         let limits = quotas.limits(&self.tenant);
         let limit = limit!(limits.alertmanager_max_config_size_bytes, bytes);
         quotas.check(

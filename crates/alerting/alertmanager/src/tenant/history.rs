@@ -123,7 +123,8 @@ impl Alertmanager {
 
     /// Names of the rules with a permitted alert that fires now. Blocks.
     pub fn firing_rules(&self, policy: &Policy) -> BTreeSet<String> {
-        let (now_ns, state) = (self.shared.environment.clock.now_ns(), self.shared.state.lock());
+        let now_ns = self.shared.environment.clock.now_ns();
+        let state = self.shared.state.lock();
         let firing = state.alerts.after(None).filter(|alert| !alert.is_resolved(now_ns));
         let firing: Vec<_> = firing.map(|alert| alert.labels.clone()).collect();
         drop(state);

@@ -177,7 +177,8 @@ impl AlertmanagerState {
                 // entries.
                 answer.claims = self.turn().map(|turn| self.claims.list(turn));
                 // The clock may have been set back since the last request.
-                let (state, since_ns) = (self.state.lock(), if since_ns > now_ns { 0 } else { since_ns });
+                let state = self.state.lock();
+                let since_ns = if since_ns > now_ns { 0 } else { since_ns };
                 let is_wanted =
                     |alert: &&Arc<Alert>| alert.provenance.is_none() && alert.updated_ns >= since_ns;
                 answer.posted = state.alerts.after(None).filter(is_wanted).cloned().collect();
@@ -191,8 +192,8 @@ impl AlertmanagerState {
     /// Adds the knowledge of a peer or of the stored log. Blocks.
     pub(super) fn learn(&self, Knowledge { groups, posted, entries, claims, takeovers, .. }: Knowledge) {
         self.claims.learn_takeovers(takeovers);
-        let (now_ns, limits) =
-            (self.environment.clock.now_ns(), self.environment.quotas.limits(&self.tenant));
+        let now_ns = self.environment.clock.now_ns();
+        let limits = self.environment.quotas.limits(&self.tenant);
         let mut state = self.state.lock();
         groups.into_iter().for_each(|group| drop(state.merge_group(group, &limits, now_ns)));
         let is_news = |alert: &&Arc<Alert>| {
@@ -250,7 +251,8 @@ impl AlertmanagerState {
                     idle.insert(None);
                 }
             }
-            let (cluster, tenant) = (self.environment.cluster.clone(), self.tenant.clone());
+            let cluster = self.environment.cluster.clone();
+            let tenant = self.tenant.clone();
             let mut next = Some(knowledge.clone());
             base::task::spawn_job("alert_peers", async move {
                 while let Some(knowledge) = next {
@@ -274,8 +276,8 @@ impl AlertmanagerState {
     }
 
     async fn ask_peer(self: Arc<Self>, peer: Arc<str>) {
-        let (wanted_at, cursor) =
-            (Instant::now(), self.cursors.0.lock().entry(peer.clone()).or_default().clone());
+        let wanted_at = Instant::now();
+        let cursor = self.cursors.0.lock().entry(peer.clone()).or_default().clone();
         let mut cursor = cursor.lock().await;
         if cursor.asked_at > Some(wanted_at) {
             return;

@@ -87,7 +87,8 @@ async fn each_limit_rejects_new_alerts_but_no_update_and_no_end() {
         ),
         (usual(), 120_000, "trefoil.object_memory"),
     ] {
-        let (alertmanager, text) = (started(limits, memory_bytes).await, "x".repeat(10_000));
+        let alertmanager = started(limits, memory_bytes).await;
+        let text = "x".repeat(10_000);
         let refused = alertmanager.put(alerts(0..500, &text)).unwrap_err();
         assert_eq!(refused.kind(), ErrorKind::Limit);
         let message = refused.message();
@@ -159,7 +160,8 @@ async fn a_tenant_at_the_limit_of_silences_can_edit_and_expire_them() {
     let alertmanager = started(limits, u64::MAX).await;
     let refused = alertmanager.set_silence(silence(&"A".repeat(1000))).await.unwrap_err();
     assert!(refused.message().contains("alertmanager_max_silence_size_bytes"), "{refused}");
-    let (other, mut ids) = (restarted(&alertmanager).await, Vec::new());
+    let other = restarted(&alertmanager).await;
+    let mut ids = Vec::new();
     for number in 0..150 {
         let writer = if number % 50 == 7 { &other } else { &alertmanager };
         ids.push(writer.set_silence(silence(&number.to_string())).await.unwrap());
@@ -200,7 +202,8 @@ async fn compiled_expressions_are_charged_and_stored_silences_load_beyond_the_li
 #[tokio::test]
 async fn the_document_keeps_overrides_by_hand_behind_imported_ones() {
     let alertmanager = started(Limits::default(), u64::MAX).await;
-    let (schedule, person) = ("shop".to_owned(), "anna".to_owned());
+    let schedule = "shop".to_owned();
+    let person = "anna".to_owned();
     let entry =
         Override { id: String::new(), schedule, person, starts_ns: START, ends_ns: START + S, level: None };
     let id = alertmanager.add_override(entry.clone()).await.unwrap();

@@ -217,7 +217,8 @@ fn parse_whole<L: Items>(content: &[u8]) -> Result<L> {
 
 /// The newest of `records` for each key, in their order.
 fn parse_changes<L: Items>(records: &[Record]) -> Result<Edit<L::Item>> {
-    let (mut edit, mut seen) = (Edit::default(), HashSet::new());
+    let mut edit = Edit::default();
+    let mut seen = HashSet::new();
     for record in records.iter().rev().filter(|record| seen.insert(&record.key[..])) {
         if record.is_deletion() {
             edit.removed.push(String::from_utf8_lossy(&record.key).into_owned());

@@ -143,7 +143,8 @@ impl AlertmanagerState {
     /// Does the cheap housekeeping, such as expiring old entries of the notification log. Returns whether
     /// there is work for [`AlertmanagerState::step`].
     fn tidy_up(self: &Arc<Self>, now_ns: i64) -> bool {
-        let (is_first, mut state) = (self.turn() == Some(0), self.state.lock());
+        let is_first = self.turn() == Some(0);
+        let mut state = self.state.lock();
         self.log_later(state.refusals.entry.take().filter(|_| is_first), now_ns);
         let mut in_flight = self.in_flight.lock();
         state.log.date_back(now_ns);
@@ -169,7 +170,8 @@ impl AlertmanagerState {
 
     /// Runs one batch of regrouping, or starts one batch of due notifications. Returns whether work remains.
     fn step(self: &Arc<Self>, round: &mut Round) -> bool {
-        let (now_ns, mut flights) = (round.now_ns, Vec::new());
+        let now_ns = round.now_ns;
+        let mut flights = Vec::new();
         let mut state = self.state.lock();
         // Regrouping must finish first: a group that is still missing alerts would be notified as if they
         // were gone.
@@ -187,7 +189,8 @@ impl AlertmanagerState {
         state.take_up_events(now_ns);
         let (mut due, has_more) = state.dispatcher.take_some_due(now_ns, GROUPS_MAX, &mut admit);
         due.iter_mut().for_each(|group| self.prolong_events(&mut state, group, now_ns));
-        let (setup, groups_bytes) = (state.setup().clone(), state.dispatcher.memory_bytes());
+        let setup = state.setup().clone();
+        let groups_bytes = state.dispatcher.memory_bytes();
         state.log.allow_for_groups(groups_bytes);
         state.remove_ended(now_ns);
         let has_more = has_more || state.has_ended_alerts(now_ns);
@@ -229,7 +232,8 @@ impl AlertmanagerState {
             alerts.extend(ends);
             alerts.sort_by(|one, other| one.labels.cmp(&other.labels));
         }
-        let (is_muted, is_first) = (setup.is_muted(&group.route, now_ns), self.turn() == Some(0));
+        let is_muted = setup.is_muted(&group.route, now_ns);
+        let is_first = self.turn() == Some(0);
         let mut state = self.state.lock();
         // A muted group sends nothing, so drop the resolved alerts that no recipient knows as firing.
         if is_muted {
@@ -282,7 +286,8 @@ impl AlertmanagerState {
         if ends.is_empty() && group.departed.is_empty() {
             return ends;
         }
-        let (mut state, mut firing) = (self.state.lock(), Vec::new());
+        let mut state = self.state.lock();
+        let mut firing = Vec::new();
         let open = state.open_alerts(&group.id);
         let is_open = |alert: &Alert| open.contains(&alert.fingerprint());
         ends.retain(is_open);

@@ -256,7 +256,8 @@ impl Alertmanager {
     /// [`ErrorKind::Invalid`] for an unknown schedule or person, and for a time that is over; errors of the bucket.
     pub fn add_override(&self, entry: Override) -> BoxFuture<'_, Result<String>> {
         Box::pin(async move {
-            let (setup, now_ns) = (self.setup(), self.shared.environment.clock.now_ns());
+            let setup = self.setup();
+            let now_ns = self.shared.environment.clock.now_ns();
             if !setup.config.schedules.contains_key(&entry.schedule) {
                 return Err(no_schedule(&entry.schedule));
             }
@@ -314,13 +315,15 @@ impl Alertmanager {
     /// [`ErrorKind::Missing`] for an unknown schedule; [`ErrorKind::Invalid`] with the event that cannot be used; errors of the bucket.
     pub fn import_calendar<'a>(&'a self, name: &'a str, file: &'a [u8]) -> BoxFuture<'a, Result<usize>> {
         Box::pin(async move {
-            let (setup, now_ns) = (self.setup(), self.shared.environment.clock.now_ns());
+            let setup = self.setup();
+            let now_ns = self.shared.environment.clock.now_ns();
             let limits = self.shared.environment.quotas.limits(&self.shared.tenant);
             let count_max = ObjectKind::OnCallOverride
                 .limits(&limits)
                 .count
                 .map_or(usize::MAX, |limit| limit.value as usize);
-            let (schedule, file) = (name.to_owned(), file.to_vec());
+            let schedule = name.to_owned();
+            let file = file.to_vec();
             let imported =
                 base::task::run_blocking(move || overrides_in(&file, &setup, &schedule, now_ns, count_max))
                     .await?;
@@ -332,8 +335,9 @@ impl Alertmanager {
     /// Adds the `new` overrides. If `replaced` names a schedule, its imported overrides are removed.
     /// Overrides past their retention are removed too.
     async fn add_overrides(&self, new: &[Override], replaced: Option<&str>) -> Result<()> {
-        let (quotas, tenant, kind) =
-            (&self.shared.environment.quotas, &self.shared.tenant, ObjectKind::OnCallOverride);
+        let quotas = &self.shared.environment.quotas;
+        let tenant = &self.shared.tenant;
+        let kind = ObjectKind::OnCallOverride;
         let names_bytes =
             new.iter().map(|entry| entry.schedule.len() + entry.person.len()).max().unwrap_or(0);
         quotas.check(tenant, kind, NAMES_BYTES_MAX, names_bytes as u64, NAMES)?;
@@ -414,7 +418,8 @@ fn check_peers(overrides: &[Override]) -> Result<()> {
     let changes = overrides
         .iter()
         .flat_map(|entry| [(entry.level, entry.starts_ns, 1), (entry.level, entry.ends_ns, -1)]);
-    let (mut changes, mut peers) = (changes.collect::<Vec<_>>(), 0);
+    let mut changes = changes.collect::<Vec<_>>();
+    let mut peers = 0;
     changes.sort_unstable();
     for (_, time_ns, change) in changes {
         peers += change;

@@ -176,7 +176,8 @@ async fn alerts_wait_for_routes_that_were_never_known() {
 
 #[tokio::test]
 async fn only_the_alert_about_the_bucket_does_not_wait_for_routes() {
-    let ((url, mut requests), bucket) = (server(&[]).await, Bucket::memory());
+    let (url, mut requests) = server(&[]).await;
+    let bucket = Bucket::memory();
     bucket.set_connection(Connection::Refuses);
     let routes = format!(
         "route: {{receiver: r, group_by: [alertname], group_wait: 0s}}\nreceivers: [{{name: r, webhook_configs: [{{url: '{url}'}}]}}]"
@@ -194,8 +195,10 @@ async fn only_the_alert_about_the_bucket_does_not_wait_for_routes() {
 
 #[tokio::test(start_paused = true)]
 async fn alerts_that_arrive_just_before_their_tenant_are_kept() {
-    let (bucket, is_owner) = (Bucket::memory(), Arc::new(Mutex::new(false)));
-    let (base, shared) = (Arc::into_inner(faulty(&bucket).0).unwrap(), is_owner.clone());
+    let bucket = Bucket::memory();
+    let is_owner = Arc::new(Mutex::new(false));
+    let base = Arc::into_inner(faulty(&bucket).0).unwrap();
+    let shared = is_owner.clone();
     let environment =
         Arc::new(Environment { cluster: Arc::new(super::tests::SoleHolder(move || *shared.lock())), ..base });
     let alertmanager = start(&environment, "route: {receiver: r, group_wait: 0s}\nreceivers: [{name: r}]");

@@ -55,7 +55,8 @@ impl AlertmanagerState {
         author: Author,
         kind: ObjectKind,
     ) -> Result<Setup> {
-        let (quotas, tenant) = (self.environment.quotas.clone(), self.tenant.clone());
+        let quotas = self.environment.quotas.clone();
+        let tenant = self.tenant.clone();
         let replaced = self.state.lock().own.value.as_ref().and_then(|own| own.charge.clone());
         let granted_bytes =
             replaced.filter(|_| kind == ObjectKind::AlertmanagerConfig).map_or(0, |charge| charge.bytes());
@@ -92,7 +93,9 @@ impl AlertmanagerState {
         expected: Option<u64>,
     ) -> Result<bool> {
         let content = value.as_ref().map_or(Ok(String::new()), |own| own.files.to_yaml())?;
-        let (name, value, content) = (self.config_name(), &value, content.as_bytes());
+        let name = self.config_name();
+        let value = &value;
+        let content = content.as_bytes();
         let stored = self.environment.documents.change(&name, |turn| async move {
             if turn.is_repeated() {
                 self.read_config().await?;

@@ -60,8 +60,10 @@ impl Setup {
         is_silenced: impl Fn(&Labels, i64) -> bool,
     ) -> Result<Vec<PastMessage>> {
         // The groups of a replay must not take the room of real alerts.
-        let (quotas, tenant) = (Quotas::default(), Tenant::single());
-        let (mut dispatcher, mut messages) = (Dispatcher::new(&quotas, &tenant), Vec::new());
+        let quotas = Quotas::default();
+        let tenant = Tenant::single();
+        let mut dispatcher = Dispatcher::new(&quotas, &tenant);
+        let mut messages = Vec::new();
         let mut log = NotificationLog::new(quotas.charge(&tenant, ObjectKind::Alert));
         let mut events = events(alerts).into_iter().peekable();
         for _ in 0..ROUNDS_MAX {
@@ -125,10 +127,12 @@ impl Setup {
         };
         for integration in self.receivers.get(&message.receiver).into_iter().flatten() {
             let notification = notification(integration, &message);
-            let (sends_resolved, repeat) = (integration.sends_resolved, group.route.repeat_interval);
+            let sends_resolved = integration.sends_resolved;
+            let repeat = group.route.repeat_interval;
             let Some(reason) = log.reason(&notification, sends_resolved, repeat, now_ns) else { continue };
             if sends_resolved || !notification.firing.is_empty() {
-                let (receiver, integration) = (message.receiver.clone(), integration.name.clone());
+                let receiver = message.receiver.clone();
+                let integration = integration.name.clone();
                 messages.push(PastMessage { sent_ns: now_ns, receiver, integration, reason });
             }
             log.insert(now_ns, notification);

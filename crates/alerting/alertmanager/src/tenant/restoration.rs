@@ -23,7 +23,8 @@ impl Alertmanager {
 
     /// The start of the alert with `labels` if it fires, or if receivers have known it as firing since before a restart.
     pub fn firing_since_ns(&self, labels: &Labels) -> Option<i64> {
-        let (state, now_ns) = (self.shared.state.lock(), self.shared.environment.clock.now_ns());
+        let state = self.shared.state.lock();
+        let now_ns = self.shared.environment.clock.now_ns();
         let stored = state.alerts.get(labels).map(|alert| alert.starts_ns..alert.ends_ns);
         let awaited = state.awaited_ns.get(&fingerprint(labels)).cloned();
         stored.into_iter().chain(awaited).find(|time| now_ns < time.end).map(|time| time.start)
@@ -85,10 +86,13 @@ impl State {
     /// notification. An alert that is no longer reported resolves when its sender should have resent it. No
     /// other receiver is notified about it meanwhile.
     fn await_ends(&mut self, now_ns: i64) {
-        let (setup, limits, ends) =
-            (self.setup().clone(), self.quotas.limits(&self.tenant), self.ends_of_rules(now_ns));
-        let (root, open) = (&setup.config.route, self.log.take_open_alerts(now_ns));
-        let (mut problems, total) = (Problems::default(), open.len());
+        let setup = self.setup().clone();
+        let limits = self.quotas.limits(&self.tenant);
+        let ends = self.ends_of_rules(now_ns);
+        let root = &setup.config.route;
+        let open = self.log.take_open_alerts(now_ns);
+        let mut problems = Problems::default();
+        let total = open.len();
         let is_firing = |open: &&OpenAlert| {
             self.alerts.get(&open.alert.labels).is_some_and(|own| !own.is_resolved(now_ns))
         };
@@ -99,7 +103,8 @@ impl State {
             // An integration that has been removed cannot be notified of a resolution.
             let mut integrations = setup.receivers.get(&key.receiver).into_iter().flatten();
             let Some(integration) = integrations.find(|one| one.name == key.integration) else { continue };
-            let (labels, end) = (alert.labels.clone(), ends.get(&alert.fingerprint()));
+            let labels = alert.labels.clone();
+            let end = ends.get(&alert.fingerprint());
             let mut result = Ok(());
             if has_no_other_record && end.is_none() && self.alerts.get(&labels).is_none() {
                 result = self.admit(alert.clone(), &limits, now_ns, true);

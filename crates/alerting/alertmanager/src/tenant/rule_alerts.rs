@@ -36,7 +36,8 @@ impl State {
         *ignored += 1;
         if now_ns >= *next_warning_ns {
             *next_warning_ns = now_ns.saturating_add(WARNING_INTERVAL_NS);
-            let (messages, alertname) = (std::mem::take(ignored), message.labels.get("alertname"));
+            let messages = std::mem::take(ignored);
+            let alertname = message.labels.get("alertname");
             tracing::warn!(
                 tenant = %self.tenant, messages, alertname,
                 "posted alerts are ignored, because alerts of this server's rules have the same labels; to get both, give the sender an external label"

@@ -146,7 +146,8 @@ impl RuleGroups {
     /// Indexes the alert of `change` in `events` if it awaits a turn. `key` identifies its rule group.
     fn index_event(&mut self, key: &Arc<str>, Change { rule, id, after, .. }: &Change) {
         let Some(message) = after.message.as_deref().filter(|_| after.awaits_turn()) else { return };
-        let (labels, place) = (alert_of(after, message, true, 0).labels, (*rule, *id));
+        let labels = alert_of(after, message, true, 0).labels;
+        let place = (*rule, *id);
         if after.has_ended {
             self.ended_events.insert(labels.clone());
         }
@@ -251,9 +252,10 @@ impl State {
 impl AlertmanagerState {
     /// Merges the `report` of a ruler, and stores what it changes. Blocks.
     pub(super) fn take_report(self: &Arc<Self>, mut report: GroupState, has_all_rules: bool) {
-        let (now_ns, limits) =
-            (self.environment.clock.now_ns(), self.environment.quotas.limits(&self.tenant));
-        let (mut state, header) = (self.state.lock(), report.header.clone());
+        let now_ns = self.environment.clock.now_ns();
+        let limits = self.environment.quotas.limits(&self.tenant);
+        let mut state = self.state.lock();
+        let header = report.header.clone();
         let known = state.rule_groups.get(&header.key);
         let is_news = known.is_none_or(|known| known.header.is_removed != header.is_removed);
         if let Some(known) = known.filter(|_| has_all_rules) {
@@ -295,8 +297,8 @@ impl AlertmanagerState {
         let fate = self.environment.cluster.fate(&header, silent_ns).await;
         let now_ns = self.environment.clock.now_ns();
         if fate == GroupFate::Removed {
-            let (shared, removal) =
-                (self.clone(), Header { is_removed: true, evaluated_ns: now_ns, ..header });
+            let shared = self.clone();
+            let removal = Header { is_removed: true, evaluated_ns: now_ns, ..header };
             base::task::run_blocking(move || shared.take_report(GroupState::new(removal), true)).await;
         } else if fate == GroupFate::NotEvaluated && silent_ns >= NOT_EVALUATED_NS {
             let Header { name, ruler, evaluated_ns, .. } = &header;

@@ -108,7 +108,8 @@ impl ConfigFiles {
     /// Errors of [`ConfigFiles::setup`], [`base::ErrorKind::Invalid`] with the key that refers to this host, and
     /// [`base::ErrorKind::Limit`].
     pub fn setup_without_files(&self) -> Result<Setup> {
-        let (quotas, tenant) = (&Quotas::default(), &Tenant::single());
+        let quotas = &Quotas::default();
+        let tenant = &Tenant::single();
         self.setup_of_tenant(
             Author::Tenant,
             &Allowance { quotas, tenant, kind: ObjectKind::Preview, granted_bytes: 0 },
@@ -190,7 +191,8 @@ impl ConfigFiles {
     fn setup_as(&self, author: Author, reserve: &mut dyn FnMut(usize) -> Result<()>) -> Result<Setup> {
         reserve(self.alertmanager_config.len() + size::of_templates(&self.template_files))?;
         let config = Config::parse_as(&self.alertmanager_config, author, reserve)?;
-        let (templates, receivers) = (Templates::parse(&self.template_files)?, config.integrations()?);
+        let templates = Templates::parse(&self.template_files)?;
+        let receivers = config.integrations()?;
         let mut setup =
             Setup { files: self.clone(), config, templates, receivers, charge: None, is_built_in: false };
         let comments = setup.problems_as_comments();

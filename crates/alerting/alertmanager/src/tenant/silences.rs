@@ -106,7 +106,8 @@ impl SilenceChange {
         if let Some(earlier) = may_be_retry.then(earlier).flatten() {
             return Ok((Edit::default(), earlier.silence.id.clone()));
         }
-        let (id, mut edit) = (silence.id.clone(), Edit::default());
+        let id = silence.id.clone();
+        let mut edit = Edit::default();
         edit.put.push(self.requested.with(silence));
         edit.growth_bytes = self.requested.memory_bytes();
         match known {
@@ -161,7 +162,8 @@ impl Alertmanager {
     /// bucket.
     pub fn set_silence(&self, mut silence: Silence) -> BoxFuture<'_, Result<String>> {
         Box::pin(async move {
-            let (shared, now_ns) = (&self.shared, self.shared.environment.clock.now_ns());
+            let shared = &self.shared;
+            let now_ns = self.shared.environment.clock.now_ns();
             shared.delete_old_silences().await?;
             let known = shared.state.lock().silence(&silence.id).map(|(list, known)| (list, known.clone()));
             if known.is_some() {
@@ -180,7 +182,8 @@ impl Alertmanager {
                     silence.id
                 )));
             }
-            let (compiler, older) = (shared.clone(), known.as_ref().map(|(_, known)| known.clone()));
+            let compiler = shared.clone();
+            let older = known.as_ref().map(|(_, known)| known.clone());
             let requested =
                 base::task::run_blocking(move || compiler.compile(silence, older.as_ref())).await?;
             let change = SilenceChange { requested, list, new_id: new_id(), now_ns };
@@ -238,7 +241,8 @@ impl AlertmanagerState {
     /// Checks the size of `silence` and compiles it. An update may exceed the limits if it is no larger than
     /// the `older` silence. Blocks.
     fn compile(&self, silence: Silence, older: Option<&CompiledSilence>) -> Result<CompiledSilence> {
-        let (quotas, size_bytes) = (&self.environment.quotas, silence.size_bytes());
+        let quotas = &self.environment.quotas;
+        let size_bytes = silence.size_bytes();
         let check =
             |limit, value, subject| quotas.check(&self.tenant, ObjectKind::Silence, limit, value, subject);
         if older.is_none_or(|older| size_bytes > older.silence.size_bytes()) {
@@ -280,7 +284,8 @@ impl AlertmanagerState {
     /// any were deleted. If the tenant has reached the limit on the number of silences, none are deleted, as in Mimir.
     async fn delete_expired_silences(&self) -> Result<bool> {
         let count = || self.state.lock().silence_count();
-        let (before, limits) = (count(), self.environment.quotas.limits(&self.tenant));
+        let before = count();
+        let limits = self.environment.quotas.limits(&self.tenant);
         if limit!(limits.alertmanager_max_silences_count).allows(before as u64 + 1) {
             self.delete_silences_ended_before(self.environment.clock.confirmed_ns().saturating_add(1))
                 .await?;

@@ -164,7 +164,8 @@ struct Viewer {
 impl Viewer {
     /// The state of each of `alerts`; `None` for those that have ended or that the filter leaves out.
     fn statuses(&mut self, alerts: &[Arc<Alert>]) -> Vec<Option<AlertStatus>> {
-        let (shared, now_ns) = (&self.shared, self.now_ns);
+        let shared = &self.shared;
+        let now_ns = self.now_ns;
         let is_wanted =
             |alert: &Arc<Alert>| !alert.is_resolved(now_ns) && self.filter.matchers.matches(&alert.labels);
         let visible: Vec<_> =
@@ -181,7 +182,8 @@ impl Viewer {
             }
             let state = shared.state.lock();
             let mut inhibited_by: Vec<u64> = state.inhibited_by(&alert.labels, now_ns).collect();
-            let (setup, acknowledgement) = (state.setup().clone(), state.acknowledgement(alert).cloned());
+            let setup = state.setup().clone();
+            let acknowledgement = state.acknowledgement(alert).cloned();
             drop(state);
             let routes = setup.config.route.matching(&alert.labels);
             let receivers = routes.into_iter().map(|route| route.receiver.clone()).collect();

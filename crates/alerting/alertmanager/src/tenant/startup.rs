@@ -81,7 +81,8 @@ impl AlertmanagerState {
     }
 
     async fn wait_for_documents(&self) {
-        let (tenant, mut warned_at) = (&self.tenant, None::<Instant>);
+        let tenant = &self.tenant;
+        let mut warned_at = None::<Instant>;
         while let Err(error) = self.read_documents().await {
             self.readiness.send_replace(Readiness::Failed(error.to_string()));
             let alerts = self.state.lock().alerts.count();
@@ -112,7 +113,8 @@ impl AlertmanagerState {
     /// Reads the log of the notifications until `until_ns`, or gives up when alerts have waited for [`LOG_WAIT`].
     pub(super) async fn wait_for_log(self: &Arc<Self>, until_ns: i64) {
         self.state.lock().has_whole_log = false;
-        let (started, mut waiting_since) = (Instant::now(), None);
+        let started = Instant::now();
+        let mut waiting_since = None;
         loop {
             let attempted_at = Instant::now();
             let error = match self.read_log(until_ns).await {
@@ -154,7 +156,8 @@ impl AlertmanagerState {
         let select = &*self.environment.select;
         let (log, missing) =
             notification_log::read(select, &self.tenant, until_ns, self.alert_charge()).await?;
-        let (shared, is_whole) = (self.clone(), missing.is_empty());
+        let shared = self.clone();
+        let is_whole = missing.is_empty();
         base::task::run_blocking(move || shared.restore(log, is_whole)).await;
         Ok(missing.into_iter().next())
     }

@@ -53,7 +53,8 @@ impl Alertmanager {
 
 /// Waits until all groups that are due were notified.
 pub(super) async fn settle(alertmanager: &Alertmanager) {
-    let (shared, clock) = (&alertmanager.shared, &alertmanager.shared.environment.clock);
+    let shared = &alertmanager.shared;
+    let clock = &alertmanager.shared.environment.clock;
     let is_settled = || {
         let state = shared.state.lock();
         // The Alertmanager, its task and the function that restarts the task have the state, and each notification that is being sent.
@@ -112,7 +113,8 @@ pub(super) fn names(alertmanager: &Alertmanager, filter: &AlertFilter) -> Vec<St
 #[tokio::test]
 async fn receivers_are_notified_once_even_after_a_restart() {
     let (url, mut requests) = server(&[(503, ""), (200, "")]).await;
-    let (bucket, store) = (Bucket::memory(), Arc::new(MemoryStore::new()));
+    let bucket = Bucket::memory();
+    let store = Arc::new(MemoryStore::new());
     let environment = environment(&bucket, &store);
     let alertmanager = start(&environment, &config(&url));
     alertmanager.put(vec![posted("A", "page")]).unwrap();
@@ -155,7 +157,8 @@ async fn a_busy_receiver_names_the_pause() {
 #[tokio::test]
 async fn receivers_learn_of_the_end_of_alerts_that_nobody_reports_after_a_restart() {
     let (url, mut requests) = server(&[(200, "")]).await;
-    let (bucket, store) = (Bucket::memory(), Arc::new(MemoryStore::new()));
+    let bucket = Bucket::memory();
+    let store = Arc::new(MemoryStore::new());
     let environment = environment(&bucket, &store);
     let alertmanager = start(&environment, &config(&url));
     alertmanager.put(vec![posted("A", "page"), posted("B", "page")]).unwrap();
@@ -186,7 +189,8 @@ async fn receivers_learn_of_the_end_of_alerts_that_nobody_reports_after_a_restar
 #[tokio::test]
 async fn silenced_and_inhibited_alerts_are_not_sent() {
     let (url, mut requests) = server(&[(200, "")]).await;
-    let (bucket, store) = (Bucket::memory(), Arc::new(MemoryStore::new()));
+    let bucket = Bucket::memory();
+    let store = Arc::new(MemoryStore::new());
     let environment = environment(&bucket, &store);
     let alertmanager = start(&environment, &config(&url));
     alertmanager.ready().await;
@@ -226,7 +230,8 @@ async fn silenced_and_inhibited_alerts_are_not_sent() {
 
 #[tokio::test]
 async fn repeated_silences_are_kept_apart_from_those_that_earlier_programs_read() {
-    let (bucket, store) = (Bucket::memory(), Arc::new(MemoryStore::new()));
+    let bucket = Bucket::memory();
+    let store = Arc::new(MemoryStore::new());
     let environment = environment(&bucket, &store);
     let alertmanager = start(&environment, &config("http://127.0.0.1:9"));
     alertmanager.ready().await;
@@ -269,7 +274,8 @@ async fn repeated_silences_are_kept_apart_from_those_that_earlier_programs_read(
 
 #[tokio::test]
 async fn alerts_inhibit_only_those_with_equal_labels() {
-    let (bucket, store) = (Bucket::memory(), Arc::new(MemoryStore::new()));
+    let bucket = Bucket::memory();
+    let store = Arc::new(MemoryStore::new());
     let environment = environment(&bucket, &store);
     let rules = "route: {receiver: r}\nreceivers: [{name: r}]\ninhibit_rules:\n\
         - {source_matchers: [severity=~\"page|warn\"], target_matchers: [severity=~\"warn|info\"], equal: [host, zone]}\n";
@@ -288,7 +294,8 @@ async fn alerts_inhibit_only_those_with_equal_labels() {
 #[tokio::test]
 async fn tenants_can_set_their_configuration() {
     let (url, mut requests) = server(&[(200, "")]).await;
-    let (bucket, store) = (Bucket::memory(), Arc::new(MemoryStore::new()));
+    let bucket = Bucket::memory();
+    let store = Arc::new(MemoryStore::new());
     let environment = environment(&bucket, &store);
     let alertmanager = start(&environment, "route: {receiver: none}\nreceivers: [{name: none}]");
     alertmanager.ready().await;
@@ -347,9 +354,11 @@ fn a_configuration_is_read_with_its_templates() {
 #[tokio::test]
 async fn only_the_owner_of_a_tenant_notifies() {
     let (url, mut requests) = server(&[(200, "")]).await;
-    let (bucket, store) = (Bucket::memory(), Arc::new(MemoryStore::new()));
+    let bucket = Bucket::memory();
+    let store = Arc::new(MemoryStore::new());
     // Two processes over the same storage. The first one owns the tenant until it is moved.
-    let (owner, shared) = (Arc::new(AtomicUsize::new(0)), environment(&bucket, &store));
+    let owner = Arc::new(AtomicUsize::new(0));
+    let shared = environment(&bucket, &store);
     let process = |number: usize| {
         let owner = owner.clone();
         let environment = Environment {
@@ -387,7 +396,8 @@ async fn only_the_owner_of_a_tenant_notifies() {
 #[tokio::test]
 async fn notifications_go_to_whoever_is_on_call() {
     let (url, mut requests) = server(&[(200, "")]).await;
-    let (bucket, store) = (Bucket::memory(), Arc::new(MemoryStore::new()));
+    let bucket = Bucket::memory();
+    let store = Arc::new(MemoryStore::new());
     let environment = environment(&bucket, &store);
     // The tests begin on 14 November 2023 at 22:13 UTC.
     let config = format!(
@@ -456,7 +466,8 @@ async fn a_calendar_replaces_the_earlier_one_and_leaves_other_overrides() {
             alertmanager.on_call(START, START + 12 * 3600 * S, &UNRESTRICTED).unwrap().collect();
         schedules[0].shifts.iter().map(|shift| shift.person.to_string()).collect::<Vec<_>>()
     };
-    let (schedule, person) = ("shop".to_owned(), "carla".to_owned());
+    let schedule = "shop".to_owned();
+    let person = "carla".to_owned();
     let entry = Override {
         id: String::new(),
         schedule,

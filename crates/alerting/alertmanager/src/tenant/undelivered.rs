@@ -57,7 +57,8 @@ impl AlertmanagerState {
             }
             return;
         }
-        let (key, state) = (group.id.to_string(), self.state.lock());
+        let key = group.id.to_string();
+        let state = self.state.lock();
         let unknown = firing.find(|alert| {
             alert.starts_ns <= now_ns - FAILURE_GRACE_NS
                 && state.acknowledgement(alert).is_none()
@@ -126,9 +127,10 @@ impl Alertmanager {
     /// Lists problems of the on-call setup: people in rotations, escalations and current or future overrides
     /// who would be skipped, and overrides whose schedule no longer exists.
     pub fn on_call_problems(&self) -> Vec<String> {
-        let (setup, now_ns) = (self.setup(), self.shared.environment.clock.now_ns());
-        let (overrides, schedules) =
-            (self.shared.state.lock().overrides.value.clone(), &setup.config.schedules);
+        let setup = self.setup();
+        let now_ns = self.shared.environment.clock.now_ns();
+        let overrides = self.shared.state.lock().overrides.value.clone();
+        let schedules = &setup.config.schedules;
         let coming = overrides
             .iter()
             .filter(|entry| entry.ends_ns > now_ns && schedules.contains_key(&entry.schedule));

@@ -92,7 +92,8 @@ impl Alert {
         let candidates = [Labels::from_pairs(without_external), message.labels.clone()];
         let labels = candidates.into_iter().find(|labels| AlertId::of(labels) == id)?;
         let annotations = annotation_list(&without_quotes(&labels, &message.annotations, NOT_STORED));
-        let (value, reading) = (message.value.unwrap_or_default(), message.reading.clone());
+        let value = message.value.unwrap_or_default();
+        let reading = message.reading.clone();
         Some(Self {
             value,
             reading,

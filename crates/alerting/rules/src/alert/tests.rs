@@ -29,7 +29,8 @@ fn messages(tracker: &mut AlertTracker, second: i64) -> Vec<(i64, i64)> {
 
 #[test]
 fn an_alert_is_pending_then_fires_and_is_resolved() {
-    let (mut tracker, timing) = (AlertTracker::default(), AlertTiming { hold_ns: 30 * S, keep_firing_ns: 0 });
+    let mut tracker = AlertTracker::default();
+    let timing = AlertTiming { hold_ns: 30 * S, keep_firing_ns: 0 };
     assert_eq!(evaluate(&mut tracker, 0, timing, &["a"]), "a pending since 0");
     assert!(messages(&mut tracker, 0).is_empty());
     assert_eq!(evaluate(&mut tracker, 15, timing, &["a", "b"]), "a pending since 0, b pending since 15");
@@ -49,7 +50,8 @@ fn an_alert_is_pending_then_fires_and_is_resolved() {
 
 #[test]
 fn an_alert_keeps_firing() {
-    let (mut tracker, timing) = (AlertTracker::default(), AlertTiming { hold_ns: 0, keep_firing_ns: 30 * S });
+    let mut tracker = AlertTracker::default();
+    let timing = AlertTiming { hold_ns: 0, keep_firing_ns: 30 * S };
     assert_eq!(evaluate(&mut tracker, 0, timing, &["a"]), "a firing since 0");
     assert_eq!(evaluate(&mut tracker, 15, timing, &[]), "a firing since 0");
     assert_eq!(evaluate(&mut tracker, 30, timing, &["a"]), "a firing since 0");
@@ -80,7 +82,9 @@ proptest::proptest! {
         keep_firing_s in 0..50_i64,
     ) {
         let timing = AlertTiming { hold_ns: hold_s * S, keep_firing_ns: keep_firing_s * S };
-        let (mut steady, mut disturbed, mut gaps_s) = (AlertTracker::default(), successor(&AlertTracker::default()), 0);
+        let mut steady = AlertTracker::default();
+        let mut disturbed = successor(&AlertTracker::default());
+        let mut gaps_s = 0;
         let states = |tracker: &AlertTracker| Vec::from_iter(tracker.active().map(|one| (one.texts.labels.clone(), one.state)));
         for (number, (found, gap_s, is_restart)) in (1..).zip(steps) {
             gaps_s += gap_s;

@@ -34,7 +34,8 @@ impl Pauses {
         last_ns: i64,
         length_ns: i64,
     ) -> Result<Option<Self>> {
-        let (mut longest_ns, mut later_ns) = (vec![0; OUTAGES_MAX + 1], last_ns);
+        let mut longest_ns = vec![0; OUTAGES_MAX + 1];
+        let mut later_ns = last_ns;
         let start_ns = last_ns - length_ns;
         for part in parts(TimeRange::new(start_ns, last_ns)) {
             for ts_ns in reader.active_times_ns(query, part).await?.into_iter().rev() {

@@ -75,7 +75,8 @@ pub(super) async fn find(
     let until = |end_ns: i64| TimeRange::new(end_ns - PAUSE_NS_MAX, end_ns);
     // The three ranges that are compared: `last` ends with the last match, `before` ends before a rollout
     // could have begun, and `after` is the most recent time.
-    let (last, before) = (until(last_ns + 1), until(last_ns - ROLLOUT_NS));
+    let last = until(last_ns + 1);
+    let before = until(last_ns - ROLLOUT_NS);
     // `after` begins no earlier than halfway since the last match, because a service that shuts down still
     // sends some rows after it.
     let after = TimeRange::new((last_ns + (now_ns - last_ns) / 2).max(now_ns - PAUSE_NS_MAX), now_ns);
@@ -136,7 +137,8 @@ async fn are_targets_down(
     last_ns: i64,
     range: TimeRange,
 ) -> Result<bool> {
-    let (window_seconds, last_seconds) = (PAUSE_NS_MAX / SECOND_NS, last_ns / SECOND_NS + 1);
+    let window_seconds = PAUSE_NS_MAX / SECOND_NS;
+    let last_seconds = last_ns / SECOND_NS + 1;
     let matched = format!("last_over_time({selector}[{window_seconds}s] @ {last_seconds})");
     let down = format!("{DOWN_SERIES} and on (job, instance) {matched}");
     let healthy = format!("up > 0 and on (job, instance) {matched} unless on (job, instance) {DOWN_SERIES}");
@@ -182,7 +184,8 @@ async fn service_of(
     selector: &Selector,
     range: TimeRange,
 ) -> Result<(String, Option<Condition>)> {
-    let (senders, rows) = (reader.senders(selector, range).await?, reader.fields(selector, "", range).await?);
+    let senders = reader.senders(selector, range).await?;
+    let rows = reader.fields(selector, "", range).await?;
     for field in service_fields().chain(["instance"]) {
         let Some(values) = senders.get(field) else { continue };
         // A log selector may choose streams in which no line matched.
@@ -279,7 +282,8 @@ fn new_lines(old: &BTreeSet<String>, known: &BTreeSet<String>, lines: &BTreeSet<
     let known_words: BTreeSet<&str> = known.iter().flat_map(|line| words(line)).collect();
     let message = |line: &str| words(line).collect::<String>();
     let old: Vec<String> = old.iter().take(OLD_VALUES_MAX).map(|line| message(line)).collect();
-    let (mut found, mut usual_score) = (Vec::new(), 0.0f64);
+    let mut found = Vec::new();
+    let mut usual_score = 0.0f64;
     for line in lines {
         let score = old.iter().map(|old| similarity(old, &message(line))).fold(0.0, f64::max);
         match words(line).find(|word| !known_words.contains(word)).map(str::to_owned) {

@@ -198,7 +198,8 @@ impl Selector {
 
     /// Returns a query that is above zero at each time at which the selector has matched within the preceding [`WINDOW_NS`].
     pub fn presence(&self) -> (Language, String) {
-        let (rows, seconds) = (self.matches(), WINDOW_NS / SECOND_NS);
+        let rows = self.matches();
+        let seconds = WINDOW_NS / SECOND_NS;
         match self.signal {
             Signal::Line => (Language::LogQl, format!("sum(count_over_time({rows} [{seconds}s]))")),
             Signal::Span => (Language::TraceQl, format!("{rows} | count_over_time()")),

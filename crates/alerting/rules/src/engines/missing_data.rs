@@ -64,7 +64,8 @@ fn by_fingerprint(streams: Vec<StreamStats>) -> HashMap<u64, StreamStats> {
 /// down during a restart got no stale markers.
 async fn failing_targets(store: &dyn Select, all: Selection) -> Result<HashSet<u64>> {
     let matchers = vec![Matcher::new(METRIC_NAME, MatchOp::Equal, "up")?];
-    let (mut runs, mut targets) = (store.select(Selection { matchers, ..all }), HashSet::new());
+    let mut runs = store.select(Selection { matchers, ..all });
+    let mut targets = HashSet::new();
     while let Some(Run { stream, rows, .. }) = runs.try_next().await? {
         if rows.rows().any(|row| decode_float(row.body) == Some(0.0)) {
             targets.insert(target_id(stream.labels.as_ref()));
@@ -104,7 +105,8 @@ impl Engines {
         before: TimeRange,
         expected: TimeRange,
     ) -> Result<(Vec<StreamStats>, bool)> {
-        let (limits, store) = (self.limits(scope), &self.stores[source.signal]);
+        let limits = self.limits(scope);
+        let store = &self.stores[source.signal];
         let budget = self.budget(&limits);
         let search = async {
             let range = TimeRange::new(before.start_ns, before.end_ns.max(expected.start_ns));
@@ -123,7 +125,8 @@ impl Engines {
             };
             // The rows must be read, because the index knows only the first and the last time of a run, which
             // may enclose the whole range.
-            let (mut runs, mut has_rows) = (select(expected, false), false);
+            let mut runs = select(expected, false);
+            let mut has_rows = false;
             while !(has_rows && unseen.is_empty())
                 && let Some(run) = runs.next().await
             {

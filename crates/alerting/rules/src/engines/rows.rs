@@ -30,7 +30,8 @@ impl Engines {
         matchers: &'a [Matcher],
     ) -> BoxFuture<'a, Result<Vec<StreamStats>>> {
         Box::pin(async move {
-            let (limits, mut streams) = (self.limits(scope), Vec::new());
+            let limits = self.limits(scope);
+            let mut streams = Vec::new();
             for tenant in &scope.tenants {
                 let budget = ByteBudget::new("rule's query", limits.max_query_memory.0);
                 let all = StreamQuery::new(tenant.clone(), signal, range, budget);
@@ -51,7 +52,9 @@ impl Engines {
         signal: Signal,
         within_ns: i64,
     ) -> Result<(Vec<StreamStats>, bool)> {
-        let (limits, partial, mut streams) = (self.limits(scope), PartialResponse::default(), Vec::new());
+        let limits = self.limits(scope);
+        let partial = PartialResponse::default();
+        let mut streams = Vec::new();
         for tenant in &scope.tenants {
             let all = StreamQuery::new(
                 tenant.clone(),
@@ -109,7 +112,8 @@ impl Engines {
         range: TimeRange,
         count: usize,
     ) -> Result<Vec<Labels>> {
-        let (limits, mut found) = (self.limits(scope), Vec::new());
+        let limits = self.limits(scope);
+        let mut found = Vec::new();
         for tenant in &scope.tenants {
             let budget = ByteBudget::new("rule's query", limits.max_query_memory.0);
             let mut runs = self.stores.traces.select(Selection {

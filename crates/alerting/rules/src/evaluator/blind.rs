@@ -126,15 +126,19 @@ impl GroupEvaluator {
         if !due.contains(&true) {
             return None;
         }
-        let (environment, group, share) = (self.environment.clone(), self.group.clone(), self.share.clone());
-        let (scope, mut watches) = (self.scope.clone(), self.blind.watches.clone());
+        let environment = self.environment.clone();
+        let group = self.group.clone();
+        let share = self.share.clone();
+        let scope = self.scope.clone();
+        let mut watches = self.blind.watches.clone();
         Some(base::task::spawn_job("blind_rules", async move {
             for ((rule, watch), is_due) in group.rules.iter().zip(&mut watches).zip(due) {
                 if !is_due {
                     continue;
                 }
                 let _permits = environment.shares.blind_check(&share).await;
-                let (engines, quotes_lines) = (&environment.engines, environment.evidence > 0);
+                let engines = &environment.engines;
+                let quotes_lines = environment.evidence > 0;
                 let check = Check {
                     engines,
                     deployments: environment.analysis.as_deref().map(|all| all as &dyn Deployments),

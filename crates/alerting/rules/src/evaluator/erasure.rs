@@ -80,7 +80,8 @@ impl GroupEvaluator {
     /// Begins a new read of rows. If a delete request has arrived since the previous read, drops the data that earlier reads took
     /// from rows that may now be deleted. Returns whether there was such a request.
     pub(super) fn begin_reading(&mut self) -> bool {
-        let (known, tenant) = (self.environment.shares.erasures.clone(), &self.group.key.tenant);
+        let known = self.environment.shares.erasures.clone();
+        let tenant = &self.group.key.tenant;
         let others = self.group.source_tenants.iter().filter(|source| *source != tenant).cloned().collect();
         // The new read begins first, so that a delete request that arrives in between applies to both reads.
         let next = known.begin_reading(tenant, others, self.environment.clock.now_ns());
@@ -126,7 +127,9 @@ impl GroupEvaluator {
     }
 
     async fn confirm_at(&mut self, ts_ns: i64) {
-        let (group, environment, share) = (self.group.clone(), self.environment.clone(), self.share.clone());
+        let group = self.group.clone();
+        let environment = self.environment.clone();
+        let share = self.share.clone();
         for (at, rule) in group.rules.iter().enumerate() {
             // A rule that fails or is frozen confirms nothing.
             let has_error = group.internal_status().rules.get(at).is_none_or(|status| status.error.is_some());
@@ -134,7 +137,8 @@ impl GroupEvaluator {
                 continue;
             }
             let _permit = environment.shares.evaluation(&share).await;
-            let (found, reading) = (self.find_again(rule, ts_ns).await, self.reading_of(rule));
+            let found = self.find_again(rule, ts_ns).await;
+            let reading = self.reading_of(rule);
             match (found, self.rules.get_mut(at)) {
                 (Ok(found), Some(state)) => {
                     state.alerts.set_reading(reading);
@@ -168,7 +172,8 @@ impl GroupEvaluator {
 
     /// The alerts that began to fire or were resolved since the last call, without deleted values.
     pub(super) fn take_changes(&mut self) -> Vec<Alert> {
-        let (known, tenant) = (&self.environment.shares.erasures, &self.group.key.tenant);
+        let known = &self.environment.shares.erasures;
+        let tenant = &self.group.key.tenant;
         let changes = self.rules.iter_mut().zip(&self.group.rules).flat_map(|(state, rule)| {
             let plain = &rule.provenance.plain_annotations;
             let changes = state.alerts.take_changes().into_iter();

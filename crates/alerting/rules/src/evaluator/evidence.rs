@@ -40,7 +40,8 @@ impl GroupEvaluator {
         let Some(analysis) = self.environment.analysis.clone().filter(|_| !alerts.is_empty()) else {
             return false;
         };
-        let (evaluation, deadline) = (self.evaluation(self.data_ns(ts_ns)), Instant::now() + SEARCH_TIME);
+        let evaluation = self.evaluation(self.data_ns(ts_ns));
+        let deadline = Instant::now() + SEARCH_TIME;
         let search = isolated("alert_evidence", async move {
             let explanations = analysis.explain(&evaluation, &alerts, deadline).await;
             alerts.into_iter().zip(explanations)
@@ -89,7 +90,8 @@ impl GroupEvaluator {
         let data_ns = self.data_ns(ts_ns);
         self.rules.iter().enumerate().flat_map(move |(rule, state)| {
             state.alerts.new_firing().map(move |alert| {
-                let (labels, result_labels) = (alert.texts.labels.clone(), alert.texts.result_labels.clone());
+                let labels = alert.texts.labels.clone();
+                let result_labels = alert.texts.result_labels.clone();
                 let error = state.new_errors.as_ref().and_then(|errors| errors.of_alert(&labels)).cloned();
                 let data_ns = state.late.window_ns(&labels).unwrap_or(data_ns);
                 let active_ns = alert.active_ns - (ts_ns - data_ns);

@@ -149,7 +149,8 @@ impl GroupEvaluator {
 impl Expansion<'_> {
     /// Labels of all alerts. Each alert is charged with `extra_bytes` more.
     async fn labels(&mut self, memory: &mut Reservation<'_>, extra_bytes: usize) -> Result<Vec<Labels>> {
-        let (size, count) = (self.size, self.samples.len());
+        let size = self.size;
+        let count = self.samples.len();
         let expand: Expand<Labels> = Arc::new(move |expander, sample, _| {
             let labels = expander.labels(sample, size)?;
             let bytes = alert_bytes(&labels) + extra_bytes;
@@ -177,11 +178,14 @@ impl Expansion<'_> {
         labels: Vec<Labels>,
         memory: &mut Reservation<'_>,
     ) -> Result<ExpandedAlerts> {
-        let (labels, count, evaluator) = (Arc::new(labels), self.samples.len(), self.evaluator);
+        let labels = Arc::new(labels);
+        let count = self.samples.len();
+        let evaluator = self.evaluator;
         let mut expanded = ExpandedAlerts { texts: Vec::with_capacity(count), truncated: None };
         // `shortage` is set once memory has run short, and holds the reduced byte limit per alert and the
         // reason to report.
-        let (mut bytes_left, mut shortage) = (RULE_BYTES_MAX, None::<(usize, String)>);
+        let mut bytes_left = RULE_BYTES_MAX;
+        let mut shortage = None::<(usize, String)>;
         self.spent = Duration::ZERO;
         while expanded.texts.len() < count {
             let from = expanded.texts.len();
@@ -207,7 +211,8 @@ impl Expansion<'_> {
             }
             bytes_left = bytes_left.saturating_sub(bytes);
             let ended_with = |wanted| annotations.iter().filter(|(_, outcome)| *outcome == wanted).count();
-            let (long, slow) = (ended_with(Outcome::TooLong), ended_with(Outcome::TooSlow));
+            let long = ended_with(Outcome::TooLong);
+            let slow = ended_with(Outcome::TooSlow);
             if long + slow > 0 {
                 let before = expanded.truncated.take().map_or(0, |(count, _)| count);
                 let reason =
@@ -227,7 +232,8 @@ impl Expansion<'_> {
     /// Returns the byte limit for the annotations of each of the next alerts, and the reason to report if
     /// they are truncated.
     fn allowance(&self, share_bytes: usize, shortage: Option<&(usize, String)>) -> (usize, String) {
-        let (share_bytes, Limit { setting, value }) = (share_bytes.max(SHARE_BYTES_MIN), self.size);
+        let share_bytes = share_bytes.max(SHARE_BYTES_MIN);
+        let Limit { setting, value } = self.size;
         match shortage {
             _ if self.spent > RULE_TIME_MAX => {
                 (0, format!("their templates take longer than {RULE_TIME_MAX:?} together; simplify them"))
@@ -261,14 +267,17 @@ impl Expansion<'_> {
     /// lacks. These are evaluated here, and the job is repeated if it produced nothing, for at most
     /// `QUERY_ROUNDS_MAX` rounds.
     async fn next<T: Send + 'static>(&mut self, from: usize, expand: &Expand<T>) -> Result<(Vec<T>, usize)> {
-        let (evaluator, ts_ns) = (self.evaluator, self.ts_ns);
+        let evaluator = self.evaluator;
+        let ts_ns = self.ts_ns;
         let mut round = 0;
         loop {
             round += 1;
             let is_last = round == QUERY_ROUNDS_MAX || self.spent > RULE_TIME_MAX;
-            let (templates, samples, expand) = (self.templates.clone(), self.samples.clone(), expand.clone());
-            let (external, mut queries) =
-                (evaluator.environment.external.clone(), std::mem::take(&mut self.queries));
+            let templates = self.templates.clone();
+            let samples = self.samples.clone();
+            let expand = expand.clone();
+            let external = evaluator.environment.external.clone();
+            let mut queries = std::mem::take(&mut self.queries);
             let turn = evaluator.share.templates.acquire().await;
             let job = evaluator.environment.pool.run(move || {
                 let started = Instant::now();
@@ -316,7 +325,9 @@ fn run_job<T>(
     is_last: bool,
     expand: &Expand<T>,
 ) -> Result<(Vec<T>, usize)> {
-    let (started, mut output, mut bytes) = (Instant::now(), Vec::new(), 0);
+    let started = Instant::now();
+    let mut output = Vec::new();
+    let mut bytes = 0;
     for (at, sample) in samples.iter().enumerate().skip(from) {
         let result = expand(&mut expander, sample, at);
         if expander.misses_query() && !(is_last && at == from) {

@@ -72,8 +72,8 @@ impl GroupEvaluator {
 
     /// Updates the alert about frozen rules. `cause` is the name and the error of one frozen rule.
     pub(super) fn update_frozen_alert(&mut self, cause: Option<(&str, &str)>, ts_ns: i64) {
-        let (count, timing) =
-            (self.frozen_count(), AlertTiming { hold_ns: FROZEN_HOLD_NS, keep_firing_ns: 0 });
+        let count = self.frozen_count();
+        let timing = AlertTiming { hold_ns: FROZEN_HOLD_NS, keep_firing_ns: 0 };
         if count > 0 && self.is_importing() {
             return;
         }

@@ -94,11 +94,13 @@ impl Node {
         let (faults, messages) = Default::default();
         let node = Arc::new(Self { fixture: Fixture::new(), faults, messages });
         let base = Arc::into_inner(Fixture::new().environment).unwrap();
-        let (stores, clock) = (PerSignal::new(|_| -> Arc<dyn Select> { node.clone() }), node.clock().clone());
+        let stores = PerSignal::new(|_| -> Arc<dyn Select> { node.clone() });
+        let clock = node.clock().clone();
         // Paused time passes while the pool works.
         let limits = Limits { query_timeout: Period(0), ..Limits::default() };
         let engines = Engines::new(stores, limits.fixed(), base.pool.clone(), clock.clone());
-        let (append, sink) = (node.clone(), node.clone());
+        let append = node.clone();
+        let sink = node.clone();
         let environment =
             Environment { engines, append, logs: Some(node.clone()), sink, clock, evidence: 0, ..base };
         (node, Arc::new(environment))
@@ -128,7 +130,8 @@ impl Node {
 
     /// The messages that tell something new, after a check that no firing alert has expired between two of them.
     fn changes(&self) -> Vec<String> {
-        let (mut newest, mut changes) = (BTreeMap::new(), Vec::new());
+        let mut newest = BTreeMap::new();
+        let mut changes = Vec::new();
         for (name, status, second) in self.messages.lock().iter() {
             let before = newest.insert(name, (*status, *second));
             assert!(
@@ -367,13 +370,14 @@ async fn a_frozen_ruler_follows_the_one_that_stands_in_and_raises_no_alert() {
 /// A node that lacks old samples because it imports them. `alerts` are the name, the host, the state and the second of the last sample of
 /// alerts that Prometheus has had for an hour.
 fn importing(alerts: &[(&str, &str, &str, i64)]) -> (Arc<Node>, Arc<Environment>, Arc<Predecessor>) {
-    let ((node, environment), predecessor) = (Node::new(), Arc::new(Predecessor::new(START * S)));
+    let (node, environment) = Node::new();
+    let predecessor = Arc::new(Predecessor::new(START * S));
     let samples = alerts.iter().flat_map(|&(name, instance, state, second)| {
         let labels = |more: &[(&'static str, &str)]| {
             Labels::from_pairs([&[("alertname", name), ("instance", instance)][..], more].concat())
         };
-        let (ts_ms, active_s) =
-            ((START + second) * 1000, if state == "ended" { f64::NAN } else { (START - 3600) as f64 });
+        let ts_ms = (START + second) * 1000;
+        let active_s = if state == "ended" { f64::NAN } else { (START - 3600) as f64 };
         [
             (labels(&[(METRIC_NAME, ALERTS_FOR_STATE)]), ts_ms, active_s),
             (labels(&[(METRIC_NAME, ALERTS), (ALERT_STATE, state)]), ts_ms, 1.0),

@@ -22,7 +22,8 @@ impl GroupEvaluator {
     pub(super) async fn log_changes(&mut self, ts_ns: i64) {
         let changes = self.take_changes();
         let Some(logs) = self.environment.logs.clone().filter(|_| !changes.is_empty()) else { return };
-        let (key, now_ns) = (self.group.key.clone(), self.environment.clock.now_ns());
+        let key = self.group.key.clone();
+        let now_ns = self.environment.clock.now_ns();
         let job = base::task::spawn_job("alert_history", async move {
             let written = timeout(WRITE_TIME_MAX, write(&*logs, &key.tenant, &changes, ts_ns, now_ns)).await;
             if let Err(error) =

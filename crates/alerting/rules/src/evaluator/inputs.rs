@@ -66,12 +66,14 @@ impl FrozenRule {
     }
 
     fn from_sample(sample: &ResultSample) -> Option<Self> {
-        let (name, slo) = (sample.labels.get(RECORD)?.to_owned(), sample.labels.get(SLO).map(str::to_owned));
+        let name = sample.labels.get(RECORD)?.to_owned();
+        let slo = sample.labels.get(SLO).map(str::to_owned);
         Some(Self { name, slo, depth: sample.labels.get(DEPTH)?.parse().ok()? })
     }
 
     fn labels(&self, group: &Group) -> Labels {
-        let (key, policy) = (group.key.to_string(), group.definition.policy().selectors_id());
+        let key = group.key.to_string();
+        let policy = group.definition.policy().selectors_id();
         let depth = self.depth.to_string();
         let pairs = [(METRIC_NAME, RULE_FROZEN), (RULE_GROUP, &key), (RECORD, &self.name), (DEPTH, &depth)];
         let optional = [policy.as_deref().map(|id| (POLICY, id)), self.slo.as_deref().map(|slo| (SLO, slo))];
@@ -83,7 +85,8 @@ impl GroupEvaluator {
     /// Returns the rule at the position `at` if it is a recording rule whose stored results are incomplete at
     /// `ts_ns`, and its freeze may still spread.
     fn frozen_rule(&self, at: usize, ts_ns: i64) -> Option<FrozenRule> {
-        let (rule, state) = (self.group.rules.get(at)?, self.rules.get(at)?);
+        let rule = self.group.rules.get(at)?;
+        let state = self.rules.get(at)?;
         // The samples for the time of a freeze are written after the evaluation that ends it.
         let freeze = state.freeze.or(state.gap.filter(|gap| gap.thawed_ns == ts_ns).map(|gap| gap.freeze))?;
         (!rule.definition.is_alert() && freeze.depth < DEPTH_MAX).then(|| FrozenRule::of(rule, freeze.depth))
@@ -126,8 +129,8 @@ impl GroupEvaluator {
         if !self.group.rules.iter().any(|rule| self.reads_other_groups(rule)) {
             return Ok(Vec::new());
         }
-        let (engines, selector) =
-            (&self.unrestricted.engines, Expression::parse(RULE_FROZEN, Ambiguous::PromQl)?);
+        let engines = &self.unrestricted.engines;
+        let selector = Expression::parse(RULE_FROZEN, Ambiguous::PromQl)?;
         let _permit = self.environment.shares.evaluation(&self.share).await;
         let mut samples = engines.newest(&self.scope, &selector, ts_ns, LOOKBACK_NS).await;
         if samples.as_ref().is_err_and(|error| error.kind() == ErrorKind::Unavailable) {
@@ -166,7 +169,8 @@ impl GroupEvaluator {
 
     /// The `frozen` rules that `reader` reads; `None` if this node lacks the definition of one.
     pub(super) fn frozen_inputs(&self, reader: &GroupRule, frozen: &FrozenRules) -> Option<Vec<GroupRule>> {
-        let (expression, mut inputs) = (&reader.parsed().expression, Vec::new());
+        let expression = &reader.parsed().expression;
+        let mut inputs = Vec::new();
         let read = Vec::from_iter(frozen.known.iter().filter(|known| known.is_read_by(expression)));
         for tenant in &reader.group.source_tenants {
             // The callback always returns false, so that `any_read_by` visits every rule that the expression

@@ -110,7 +110,9 @@ impl GroupEvaluator {
     }
 
     async fn evaluate_range(&mut self, rules: Range<usize>, steps: Steps) -> Result<()> {
-        let (group, environment, share) = (self.group.clone(), self.environment.clone(), self.share.clone());
+        let group = self.group.clone();
+        let environment = self.environment.clone();
+        let share = self.share.clone();
         let offset_ns = steps.start_ns - self.data_ns(steps.start_ns);
         let data_steps =
             Steps { start_ns: steps.start_ns - offset_ns, end_ns: steps.end_ns - offset_ns, ..steps };
@@ -171,7 +173,8 @@ impl GroupEvaluator {
         offset_ns: i64,
     ) -> Result<()> {
         let last_ns = steps.end_ns - offset_ns;
-        let (mut samples, mut starts) = (Vec::new(), Vec::new());
+        let mut samples = Vec::new();
+        let mut starts = Vec::new();
         for MetricSeries { labels, points } in series {
             // Only series that still had a result at the last step matter. Their start is the first step of
             // the unbroken run that ends there.

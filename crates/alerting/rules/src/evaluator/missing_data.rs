@@ -93,7 +93,8 @@ impl GroupEvaluator {
 
     /// The query of `rule` in the evaluation for `ts_ns`.
     async fn query_of(&self, rule: GroupRule, ts_ns: i64) -> Query {
-        let (engines, group) = (&self.unrestricted.engines, &rule.group);
+        let engines = &self.unrestricted.engines;
+        let group = &rule.group;
         let limits = engines.limits_of(&group.key.tenant);
         let mut query = Query {
             engines: group.restrict(engines),

@@ -49,7 +49,8 @@ impl GroupEvaluator {
         let recorded = rule.alerts.recorded.iter().map(|(labels, record)| (labels.clone(), record.active_ns));
         let active = rule.alerts.active().map(|alert| (alert.texts.labels.clone(), alert.active_ns));
         let alerts = Vec::from_iter(active.chain(recorded));
-        let (watch, matchers) = (state.watch.clone(), matchers.to_vec());
+        let watch = state.watch.clone();
+        let matchers = matchers.to_vec();
         let search = async move { watch.search(&evaluation, &matchers, &alerts).await };
         state.newest = with_timeout(&limits, isolated("new_errors", search)).await??;
         let sample = |error: &NewError| ResultSample { labels: error.labels.clone(), value: 1.0.into() };

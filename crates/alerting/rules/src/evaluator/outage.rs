@@ -103,7 +103,8 @@ impl GroupEvaluator {
     /// Returns the data that `query` is missing because of known outages, the newest outage first. It reads
     /// nothing unless the query may be affected.
     pub(super) async fn find_losses(&self, query: &Query) -> Vec<Loss> {
-        let (stops, everything) = (self.environment.stops.get(), Feed::everything());
+        let stops = self.environment.stops.get();
+        let everything = Feed::everything();
         let of_sources = stops.iter().map(|stop| {
             let outage =
                 Outage { earliest_ns: stop.earliest_ns, since_ns: stop.since_ns, ended_ns: stop.ended_ns };
@@ -118,7 +119,8 @@ impl GroupEvaluator {
         if outages.is_empty() {
             return Vec::new();
         }
-        let (mut sources, mut losses) = (query.rule.sources(), Vec::new());
+        let mut sources = query.rule.sources();
+        let mut losses = Vec::new();
         for source in &mut sources {
             match source.signal {
                 Signal::Span => _ = source.range_ns.get_or_insert(query.scope.window_ns),
@@ -170,8 +172,8 @@ async fn find_silence(
     let expected_ns = outage.expected_since_ns(window_ns, scope.window_ns, *data_ns).filter(|_| !is_over);
     let Some(expected_ns) = expected_ns else { return Ok(None) };
     let start_ns = outage.earliest_ns.saturating_sub(window_ns.min(BEFORE_NS_MAX));
-    let (before, expected) =
-        (TimeRange::new(start_ns, outage.since_ns + 1), TimeRange::new(expected_ns, data_ns + 1));
+    let before = TimeRange::new(start_ns, outage.since_ns + 1);
+    let expected = TimeRange::new(expected_ns, data_ns + 1);
     let (silent, has_rows) = engines.silent_streams(scope, tenant, source, before, expected).await?;
     let of_feed = silent.iter().filter(|stats| feed.includes(&stats.stream.labels));
     // Cap the time of the last row, so that the rows with which senders catch up stay visible. A run may also

@@ -71,8 +71,8 @@ impl Predecessor {
             .collect();
         let starts = last.iter().filter(|(series, _)| series.get(METRIC_NAME) == Some(ALERTS_FOR_STATE));
         let alerts = starts.map(|(series, (ts_ms, active_s))| {
-            let (labels, seen_ns) =
-                (alert_labels(series), ts_ms.saturating_mul(MS_NS).clamp(0, now_ns.max(0)));
+            let labels = alert_labels(series);
+            let seen_ns = ts_ms.saturating_mul(MS_NS).clamp(0, now_ns.max(0));
             let active_ns = (*active_s as i64).saturating_mul(SECOND_NS).clamp(0, seen_ns);
             let is_firing = firing_ms.get(&labels).is_some_and(|firing_ms| firing_ms >= ts_ms);
             (labels, LastAlert { seen_ns, active_ns, is_firing })

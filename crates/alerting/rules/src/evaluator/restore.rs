@@ -50,7 +50,8 @@ impl GroupEvaluator {
             self.continue_alerts(&stored, ts_ns).await;
             self.arrive(&mut stored, schedule, ts_ns).await;
         }
-        let (group, external) = (self.group.clone(), self.environment.external.labels.get());
+        let group = self.group.clone();
+        let external = self.environment.external.labels.get();
         let of_any_rule = stored.rules.remove(&RuleId::ANY).map(|any| Arc::new(any.alerts));
         for (id, tracker) in self.trackers() {
             tracker.of_any_rule = of_any_rule.clone().or(tracker.of_any_rule.take());
@@ -124,8 +125,8 @@ impl GroupEvaluator {
             for sample in
                 starts.iter().filter(|sample| sample.labels.get(ALERT_NAME) == Some(&rule.definition.alert))
             {
-                let (labels, active_s) =
-                    (alert_labels(&sample.labels), sample.value.float().unwrap_or_default());
+                let labels = alert_labels(&sample.labels);
+                let active_s = sample.value.float().unwrap_or_default();
                 let active_ns = ((active_s * 1e9) as i64).clamp(0, ts_ns);
                 let fired_ns = firing
                     .contains(&labels)

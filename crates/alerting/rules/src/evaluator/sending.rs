@@ -66,7 +66,8 @@ impl GroupEvaluator {
 
     /// Sends the state after the evaluation for `ts_ns`, with the messages that are due.
     pub(super) fn send_alerts(&mut self, ts_ns: i64) {
-        let (environment, group) = (self.environment.clone(), self.group.clone());
+        let environment = self.environment.clone();
+        let group = self.group.clone();
         // After a slow evaluation, an expiry time counted from `ts_ns` could already have passed.
         let now_ns = environment.clock.now_ns().max(ts_ns);
         let resending = Resending::new(environment.resend_ns, self.interval_ns, now_ns);

@@ -14,7 +14,8 @@ fn evaluator(fixture: &Fixture, errors: &str, is_of_team: bool) -> GroupEvaluato
     let policy = Policy::new(&[r#"{team="shop"}"#.to_owned()], HiddenFields::default()).unwrap();
     let owner = is_of_team.then(|| Owner { name: "ada".to_owned(), policy });
     let definition = RuleGroup { owner, ..parse_group(&format!("{{name: g, slos: [{slo}]}}")).unwrap() };
-    let (namespace, name) = (errors.to_owned(), "g".to_owned());
+    let namespace = errors.to_owned();
+    let name = "g".to_owned();
     let key = GroupKey { tenant: Tenant::single(), origin: Origin::PrometheusApi, namespace, name };
     let group = Group::new(key, definition, GroupDefaults::every(15 * S)).unwrap();
     GroupEvaluator::new(fixture.environment.clone(), Arc::new(group), None)
@@ -75,7 +76,8 @@ async fn slos_that_count_other_requests_into_one_budget_have_a_warning() {
         let mut warnings = group.group.status().rules.into_iter().filter_map(|rule| rule.warning);
         warnings.any(|text| text.contains(r#"another group has an SLO named "web""#))
     };
-    let (mut first, _of_team) = (evaluator(&fixture, "few", false), evaluator(&fixture, "many", true));
+    let mut first = evaluator(&fixture, "few", false);
+    let _of_team = evaluator(&fixture, "many", true);
     assert!(!warns(&mut first).await);
     let mut rival = evaluator(&fixture, "some", false);
     assert!(warns(&mut first).await && warns(&mut rival).await);
@@ -111,7 +113,8 @@ async fn a_new_latency_begins_a_new_budget() {
     let evaluator = |fixture: &Fixture, latency: &str| {
         let text =
             format!("{{name: g, slos: [{{service: web, name: web, target: 99, latency: {latency}}}]}}");
-        let (namespace, name) = ("n".to_owned(), "g".to_owned());
+        let namespace = "n".to_owned();
+        let name = "g".to_owned();
         let key = GroupKey { tenant: Tenant::single(), origin: Origin::PrometheusApi, namespace, name };
         let group = Group::new(key, parse_group(&text).unwrap(), GroupDefaults::every(15 * S)).unwrap();
         GroupEvaluator::new(fixture.environment.clone(), Arc::new(group), None)

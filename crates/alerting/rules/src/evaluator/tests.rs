@@ -29,8 +29,8 @@ impl AlertSink for Inbox {
             );
             for (id, record) in state.rules.values_mut().flat_map(|rule| &mut rule.alerts) {
                 record.message = texts.get(id).map(|texts| {
-                    let (labels, annotations) =
-                        (texts.labels.clone(), annotation_set(texts.annotations.iter()));
+                    let labels = texts.labels.clone();
+                    let annotations = annotation_set(texts.annotations.iter());
                     Arc::new(PostedAlert { labels, annotations, ..PostedAlert::default() })
                 });
             }
@@ -84,7 +84,9 @@ impl Fixture {
     }
 
     fn with_quotas(store: MemoryStore, memory: ByteBudget, limits: TenantLimits, quotas: Quotas) -> Self {
-        let (pool, clock, inbox) = (Pool::new(1).unwrap(), Clock::manual(START * S), Arc::<Inbox>::default());
+        let pool = Pool::new(1).unwrap();
+        let clock = Clock::manual(START * S);
+        let inbox = Arc::<Inbox>::default();
         let select: Arc<MemoryStore> = Arc::new(store.clone());
         let stores = PerSignal::new(|_| -> Arc<dyn Select> { select.clone() });
         let environment = Environment {
@@ -141,7 +143,8 @@ impl Fixture {
 
 /// Gives `evaluator` its turn in a process that has been running since its previous one.
 pub(super) async fn turn(evaluator: &mut GroupEvaluator, second: i64) -> GroupStatus {
-    let (Environment { clock, stops, .. }, ts_ns) = (&*evaluator.environment.clone(), (START + second) * S);
+    let Environment { clock, stops, .. } = &*evaluator.environment.clone();
+    let ts_ns = (START + second) * S;
     while clock.now_ns() < ts_ns {
         clock.advance(S);
         stops.note_running(true, clock.now_ns());
@@ -313,10 +316,8 @@ async fn rules_can_wait_for_late_data() {
     let fixture = Fixture::with_limits(MemoryStore::new(), memory, delayed.fixed());
     fixture.push("a", 0, 1.0).await;
     fixture.push("a", 20, 2.0).await;
-    let (own, of_tenant) = (
-        "{name: g, query_offset: 0s, rules: [{record: r, expr: up}]}",
-        "{name: g, rules: [{record: s, expr: up}]}",
-    );
+    let own = "{name: g, query_offset: 0s, rules: [{record: r, expr: up}]}";
+    let of_tenant = "{name: g, rules: [{record: s, expr: up}]}";
     for group in [own, of_tenant] {
         evaluate(&mut fixture.evaluator(group, None), 31).await;
     }

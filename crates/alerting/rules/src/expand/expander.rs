@@ -89,7 +89,8 @@ impl<'a> Expander<'a> {
         };
         let mut labels = LabelsBuilder::from(sample.labels.as_ref());
         labels.remove(METRIC_NAME);
-        let (templates, mut output_bytes) = (self.templates, bytes_max);
+        let templates = self.templates;
+        let mut output_bytes = bytes_max;
         for (name, text) in &templates.labels {
             match self.text(text, sample, Budget { output_bytes, deadline }) {
                 // A label with an empty value counts as absent.
@@ -114,9 +115,11 @@ impl<'a> Expander<'a> {
     /// Also returns whether any was truncated. The longest texts are truncated first, so that a long list
     /// does not displace a summary.
     pub fn annotations(&mut self, sample: &ResultSample, bytes_max: usize) -> (Annotations, Outcome) {
-        let (templates, deadline) = (&self.templates.annotations, Instant::now() + ALERT_TIME_MAX);
+        let templates = &self.templates.annotations;
+        let deadline = Instant::now() + ALERT_TIME_MAX;
         let bytes_max = bytes_max.saturating_sub(templates.iter().map(|(name, _)| name.len()).sum());
-        let (mut texts, mut all_bytes) = (Vec::with_capacity(templates.len()), 0);
+        let mut texts = Vec::with_capacity(templates.len());
+        let mut all_bytes = 0;
         for (_, text) in templates {
             // A rule can have thousands of annotations. Once the texts total four times the limit, each
             // further one gets only an equal share.

@@ -86,7 +86,8 @@ fn labels_are_templates_and_lose_the_metric_name() {
     };
     let samples = [sample(&[("__name__", "up"), ("instance", "a:1")], 1.0)];
     let templates = AlertTemplates::parse(&rule.alert, &rule.labels, &rule.annotations).unwrap();
-    let (external, mut queries) = (External::default(), QueryResults::default());
+    let external = External::default();
+    let mut queries = QueryResults::default();
     let labels =
         Expander::new(&templates, &external, 0, &mut queries).labels(&samples[0], quota::Limit::fixed(0));
     assert_eq!(labels.unwrap().to_string(), "{alertname=\"High\", host=\"a\", severity=\"page\"}");

@@ -84,7 +84,8 @@ fn check_group(group: raw::Group, location: Location, errors: &mut Vec<RuleError
 
 /// Makes the rules of `SLOs`, and adds what is wrong to `errors`.
 fn slo_rules(slos: Vec<WithLocation<Slo>>, errors: &mut Vec<RuleError>) -> Vec<WithLocation<raw::Rule>> {
-    let (mut names, mut all) = (BTreeSet::new(), Vec::new());
+    let mut names = BTreeSet::new();
+    let mut all = Vec::new();
     for WithLocation { value: slo, location } in slos {
         let rules = if names.insert(slo.name()) {
             slo.rules(location)

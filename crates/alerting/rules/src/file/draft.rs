@@ -49,7 +49,8 @@ impl GroupDraft {
 
     /// Counts the rules and SLOs. The other fields of the result are 0.
     pub fn counts(&self) -> GroupSize {
-        let (rules, slos) = (self.0.value.rules(), self.0.value.slos().len());
+        let rules = self.0.value.rules();
+        let slos = self.0.value.slos().len();
         // The API returns an SLO as its generated rules, and clients send those back, so count such SLOs too.
         let expanded = rules.iter().filter(|rule| rule.value.record.as_deref() == Some(SLO_TARGET)).count();
         GroupSize { rules: rules.len() + RULES_PER_SLO * slos, slos: slos + expanded, ..GroupSize::default() }

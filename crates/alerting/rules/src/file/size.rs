@@ -106,7 +106,9 @@ impl SizeCounter {
     /// A string that follows `~`, as in `=~` or `!~`, is charged as a regular expression.
     fn expression_bytes(&mut self, text: &str) -> u64 {
         let is_word = |byte: u8| byte.is_ascii_alphanumeric() || matches!(byte, b'_' | b':' | b'.');
-        let (mut bytes, mut rest, mut previous) = (text_bytes(text), text.as_bytes(), b' ');
+        let mut bytes = text_bytes(text);
+        let mut rest = text.as_bytes();
+        let mut previous = b' ';
         while let Some((&first, after)) = rest.split_first() {
             rest = after;
             let more = match first {

@@ -117,7 +117,8 @@ impl Slo {
     /// An error that names the invalid key.
     pub fn rules(&self, location: Location) -> Result<Vec<Rule>> {
         self.check()?;
-        let (window, budget) = (self.window().prometheus_text(), self.budget());
+        let window = self.window().prometheus_text();
+        let budget = self.budget();
         let own =
             BTreeMap::from([(SLO.to_owned(), self.name()), ("service".to_owned(), self.service.clone())]);
         let rule = |expr: String| Rule {
@@ -150,7 +151,8 @@ impl Slo {
                 as_template(&self.name()),
                 self.target
             );
-            let (mut labels, mut annotations) = (self.labels.clone(), self.annotations.clone());
+            let mut labels = self.labels.clone();
+            let mut annotations = self.annotations.clone();
             labels.entry("severity".to_owned()).or_insert_with(|| severity.to_owned());
             labels.extend(own.iter().map(|(name, value)| (name.clone(), as_template(value))));
             annotations.entry("summary".to_owned()).or_insert(summary);
@@ -240,7 +242,8 @@ impl Slo {
 
     /// Expression for the share of bad requests in the last `range`.
     fn error_ratio(&self, range: Period) -> String {
-        let (name, sli) = (quote(&self.name()), self.sli());
+        let name = quote(&self.name());
+        let sli = self.sli();
         if self.requests.is_empty() && range.ns() <= COUNTERS_NS_MAX {
             let (requests, errors) = span_rates(&self.service, self.latency, range);
             format!("{errors} / {requests}")
@@ -257,7 +260,8 @@ impl Slo {
     /// error ratio, and its label `over` names the window.
     fn error_ratios(&self, burns: [(f64, i64); 2]) -> String {
         let ratios = burns.into_iter().flat_map(|(_, range_ns)| windows(range_ns)).map(|range| {
-            let (ratio, over) = (self.error_ratio(range), range.prometheus_text());
+            let ratio = self.error_ratio(range);
+            let over = range.prometheus_text();
             format!(r#"label_replace({ratio}, "over", "{over}", "", "")"#)
         });
         Vec::from_iter(ratios).join(" or ")
@@ -266,7 +270,8 @@ impl Slo {
     /// Returns an expression that yields the burn rate if one of `burns` holds for the ratios in `metric`. At
     /// a burn rate of 1, the budget lasts exactly the SLO window.
     fn burns(&self, metric: &str, burns: [(f64, i64); 2]) -> String {
-        let (own, budget) = (format!("slo={}, {SLI}=\"{}\"", quote(&self.name()), self.sli()), self.budget());
+        let own = format!("slo={}, {SLI}=\"{}\"", quote(&self.name()), self.sli());
+        let budget = self.budget();
         let condition = |(share, range_ns): (f64, i64)| {
             let rate = share * self.window().ns() as f64 / range_ns as f64;
             let rate_min = rounded(rate.min(BAD_SHARE_MAX / budget)).max(1.0);

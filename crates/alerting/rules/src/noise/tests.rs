@@ -20,7 +20,8 @@ async fn write_history(store: &MemoryStore, tenant: &Tenant) {
 
 #[tokio::test]
 async fn alerts_of_thirty_days_are_counted_by_rule() {
-    let (store, tenant) = (MemoryStore::new(), Tenant::single());
+    let store = MemoryStore::new();
+    let tenant = Tenant::single();
     write_history(&store, &tenant).await;
     let rule = |name: &str, alerts: u64, short: u64, firing_minutes: i64, last_minute: i64| RuleNoise {
         name: name.to_owned(),

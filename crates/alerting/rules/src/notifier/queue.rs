@@ -61,7 +61,8 @@ impl AlertQueue {
     /// Adds an alert at the end, or at the place of an older message about it. Returns the number of alerts that were dropped
     /// because the queue is full.
     pub fn push(&mut self, alert: Arc<QueuedAlert>) -> usize {
-        let (queue, bytes) = (self.tenants.entry(alert.tenant.clone()).or_default(), alert.bytes());
+        let queue = self.tenants.entry(alert.tenant.clone()).or_default();
+        let bytes = alert.bytes();
         let number = *queue.numbers.entry(alert.message.texts.labels.clone()).or_insert(self.next);
         let replaced = queue.alerts.insert(number, alert);
         let replaced_bytes = replaced.as_ref().map_or(0, |old| old.bytes());
@@ -101,7 +102,8 @@ impl AlertQueue {
     pub fn take(&mut self, count: usize) -> Vec<Arc<QueuedAlert>> {
         let oldest = self.tenants.iter().min_by_key(|(_, queue)| queue.alerts.keys().next());
         let Some(tenant) = oldest.map(|(tenant, _)| tenant.clone()) else { return Vec::new() };
-        let (mut taken, bytes) = (Vec::new(), self.bytes);
+        let mut taken = Vec::new();
+        let bytes = self.bytes;
         while taken.len() < count
             && bytes - self.bytes < BATCH_BYTES_MAX
             && let Some(alert) = self.pop(&tenant)

@@ -22,7 +22,8 @@ fn groups_are_spread_over_the_interval() {
     let mut quarters = [0; 4];
     for at in 0..400 {
         let schedule = schedule(&format!("g{at}"), "");
-        let (last_ns, next_ns) = (schedule.last_before_ns(now_ns), schedule.next_after_ns(now_ns));
+        let last_ns = schedule.last_before_ns(now_ns);
+        let next_ns = schedule.next_after_ns(now_ns);
         assert!(last_ns <= now_ns && now_ns < next_ns && next_ns - last_ns == MINUTE_NS);
         assert_eq!(schedule.last_before_ns(last_ns), last_ns);
         assert_eq!(last_ns % 1_000_000, 0, "whole milliseconds");
@@ -43,7 +44,8 @@ proptest::proptest! {
     fn no_evaluation_is_early_or_left_out_however_timers_and_the_clock_differ(
         steps_s in proptest::collection::vec(-90..150_i64, 1..40),
     ) {
-        let (schedule, mut now_ns) = (schedule("g", ""), 1_700_000_000 * SECOND_NS);
+        let schedule = schedule("g", "");
+        let mut now_ns = 1_700_000_000 * SECOND_NS;
         let mut next_ns = schedule.next_after_ns(now_ns);
         for step_s in steps_s {
             now_ns += step_s * SECOND_NS;

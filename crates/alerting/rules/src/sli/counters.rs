@@ -72,7 +72,8 @@ fn target_matchers(selector: &str) -> String {
 /// relabelled them.
 fn reported_first_samples(selector: &str, requests: &str, targets: &str) -> String {
     let appeared = |selector: &str| format!("(first_over_time({selector}[5m]) unless {selector} offset 5m)");
-    let (first, first_requests) = (appeared(selector), appeared(requests));
+    let first = appeared(selector);
+    let first_requests = appeared(requests);
     // A series that returns after a gap continues from its last value. As in `rate`, a lower value is a reset.
     let increase = format!("{first} - last_over_time({selector}[{GAP_MAX}] offset 5m) >= 0 or {first}");
     // A scraper that starts, or whose relabelling changes, reports all series as added. That report is ignored.

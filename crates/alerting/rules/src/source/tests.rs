@@ -50,7 +50,8 @@ fn group_counts(trigger: Trigger, contents: &[Option<&str>]) -> Vec<usize> {
     let dir = tempfile::tempdir().unwrap();
     let files =
         RuleFiles { patterns: vec![format!("{}/*.yml", dir.path().display())], tenant_directory: None };
-    let (mut watch, mut count) = (FileWatch::default(), 0);
+    let mut watch = FileWatch::default();
+    let mut count = 0;
     let mut check = |content: Option<&str>, trigger| {
         let path = dir.path().join("a.yml");
         fs::write(&path, content.unwrap_or_default()).unwrap();

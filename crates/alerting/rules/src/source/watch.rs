@@ -73,7 +73,8 @@ impl FileWatch {
     }
 
     fn loaded(&self) -> LoadedFiles {
-        let (mut loaded, mut keys) = (LoadedFiles::default(), BTreeSet::new());
+        let mut loaded = LoadedFiles::default();
+        let mut keys = BTreeSet::new();
         for (id, file) in &self.files {
             let Some(content) = &file.in_force else { continue };
             loaded.errors.extend(file.error.clone());
@@ -86,7 +87,8 @@ impl FileWatch {
                 if keys.insert(key) {
                     loaded.groups.push((key.clone(), group.clone()));
                 } else {
-                    let (file, GroupKey { name, namespace, .. }) = (&id.name, key);
+                    let file = &id.name;
+                    let GroupKey { name, namespace, .. } = key;
                     loaded.errors.push(format!(
                         "{file}: the group {name:?} exists in the namespace {namespace:?} already"
                     ));
@@ -102,7 +104,8 @@ impl WatchedFile {
     /// Records the `content` that a check has seen. Returns whether it has replaced the content in force.
     fn observe(&mut self, id: &FileId, content: Option<Content>, trigger: Trigger) -> bool {
         let is_empty = |content: &Content| content.text().is_ok_and(str::is_empty);
-        let (is_stable, is_in_force) = (content == self.last_seen, content == self.in_force);
+        let is_stable = content == self.last_seen;
+        let is_in_force = content == self.in_force;
         let is_emptied = content.as_ref().is_some_and(is_empty)
             && self.in_force.as_ref().is_some_and(|old| !is_empty(old));
         // A change takes effect when it is stable or a reload asks for it. A file that was emptied, or that

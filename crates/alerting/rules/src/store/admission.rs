@@ -35,7 +35,8 @@ impl Admission<'_> {
 
     /// Checks the numbers of groups, rules and SLOs for a group of `size`.
     pub fn check_counts(&self, size: GroupSize) -> Result<()> {
-        let (limits, old) = (&self.limits, self.old_size());
+        let limits = &self.limits;
+        let old = self.old_size();
         if size.slos > old.slos {
             let slos = self.totals.slos - old.slos + size.slos;
             self.check(limit!(limits.ruler_max_slos_per_tenant), slos as u64, "the number of SLOs")?;

@@ -188,9 +188,13 @@ pub(super) fn items(text: &str) -> Option<Vec<(&str, &str)>> {
     let first = text.lines().find(|line| line.trim_start().starts_with("- name:"))?;
     // `marker` is the indentation and the dash with which every group begins.
     let marker = first.get(..first.find('-')? + 2)?;
-    let (mut items, mut heading, mut item_start, mut at) = (Vec::new(), 0..0, None, 0);
+    let mut items = Vec::new();
+    let mut heading = 0..0;
+    let mut item_start = None;
+    let mut at = 0;
     for line in text.split_inclusive('\n') {
-        let (begins_item, is_heading) = (line.starts_with(marker), !line.starts_with([' ', '\n']));
+        let begins_item = line.starts_with(marker);
+        let is_heading = !line.starts_with([' ', '\n']);
         if (begins_item || is_heading)
             && let Some(start) = item_start.take()
         {

@@ -46,7 +46,8 @@ impl RuleStore {
     ) -> Result<Option<()>> {
         let mut collection = rules.collection.lock().await;
         self.read(rules, &mut collection).await?;
-        let (version, old) = (collection.version(), rules.index.lock().get(namespace, name));
+        let version = collection.version();
+        let old = rules.index.lock().get(namespace, name);
         ownership::owner_after_save(old.as_deref(), caller)?;
         let new = || RuleGroup { name: name.clone(), ..RuleGroup::default() };
         let before = old.as_ref().map_or_else(new, |old| old.group.definition.clone());

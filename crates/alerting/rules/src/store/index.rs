@@ -44,7 +44,8 @@ impl GroupIndex {
 
     /// Adds a group at the end of its namespace, or in the place of the group with its name.
     pub fn insert(&mut self, stored: Arc<StoredGroup>) {
-        let (key, totals) = (&stored.group.key, &mut self.totals);
+        let key = &stored.group.key;
+        let totals = &mut self.totals;
         let namespace = self.namespaces.entry(key.namespace.clone()).or_default();
         let serial = *namespace.serials.entry(key.name.clone()).or_insert(self.next_serial);
         self.next_serial += 1;

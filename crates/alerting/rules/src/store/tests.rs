@@ -21,7 +21,8 @@ fn rule_store(bucket: &Bucket, limits: Limits) -> (Arc<Ruler>, RuleStore) {
 }
 
 fn with_memory(bucket: &Bucket, limits: Limits, object_bytes: u64) -> (Arc<Ruler>, RuleStore) {
-    let (pool, store) = (Pool::new(1).unwrap(), Arc::new(MemoryStore::new()));
+    let pool = Pool::new(1).unwrap();
+    let store = Arc::new(MemoryStore::new());
     let stores = PerSignal::new(|_| -> Arc<dyn Select> { store.clone() });
     let environment = Environment {
         engines: crate::engines::Engines::new(stores, limits.clone().fixed(), pool.clone(), Clock::System),
@@ -63,7 +64,9 @@ async fn a_request_right_after_the_start_waits_for_the_first_read() {
 
 #[tokio::test]
 async fn a_store_catches_up_with_the_group_of_another_process() {
-    let (bucket, tenant, origin) = (Bucket::memory(), Tenant::single(), Origin::PrometheusApi);
+    let bucket = Bucket::memory();
+    let tenant = Tenant::single();
+    let origin = Origin::PrometheusApi;
     let [(_, writer), (_, reader)] = [(); 2].map(|()| rule_store(&bucket, Limits::default()));
     writer.refresh().await.unwrap();
     reader.refresh().await.unwrap();
@@ -80,7 +83,8 @@ fn group(name: &str) -> String {
 
 #[tokio::test]
 async fn groups_are_shared_by_all_servers() {
-    let (bucket, tenant) = (Bucket::memory(), Tenant::single());
+    let bucket = Bucket::memory();
+    let tenant = Tenant::single();
     let (ruler, a) = rule_store(&bucket, Limits::default());
     let (_, b) = rule_store(&bucket, Limits::default());
     assert_eq!(a.groups(&tenant, Origin::LokiApi, None).unwrap_err().kind(), ErrorKind::Unavailable);
@@ -203,7 +207,8 @@ async fn limits_of_namespaces_rules_slos_and_intervals_hold() {
 
 #[tokio::test]
 async fn what_is_stored_loads_beyond_all_limits_and_can_shrink() {
-    let (bucket, tenant) = (Bucket::memory(), Tenant::single());
+    let bucket = Bucket::memory();
+    let tenant = Tenant::single();
     let (_, before) = rule_store(&bucket, Limits::default());
     before.refresh().await.unwrap();
     assert_eq!(
@@ -229,7 +234,8 @@ async fn what_is_stored_loads_beyond_all_limits_and_can_shrink() {
 
 #[tokio::test]
 async fn two_stores_and_the_parser_of_whole_documents_agree_with_a_simple_list() {
-    let (bucket, tenant) = (Bucket::memory(), Tenant::single());
+    let bucket = Bucket::memory();
+    let tenant = Tenant::single();
     let long = "n".repeat(2000);
     let names = ["ns", "ns 1", "- name: x", "a:\nb", "1.0", "null", "é #", "-x", "? y", &long];
     let text = |name: u64, step: u64| {
@@ -240,7 +246,8 @@ async fn two_stores_and_the_parser_of_whole_documents_agree_with_a_simple_list()
     let group = |name| parse_group(&text(name, 0)).unwrap();
     let mut expected: Namespaces =
         names[..9].iter().map(|name| ((*name).to_owned(), vec![group(3), group(1)])).collect();
-    let (documents, name) = (Documents::open(&bucket, StateKind::RuleGroups), format!("{tenant}/prometheus"));
+    let documents = Documents::open(&bucket, StateKind::RuleGroups);
+    let name = format!("{tenant}/prometheus");
     let yaml = to_yaml(&expected).unwrap();
     documents.update(&name, |_| Ok(tenant_state::Edit::Replace(yaml.clone().into(), ()))).await.unwrap();
     let stores = [(); 2].map(|()| rule_store(&bucket, Limits::default()));
@@ -251,8 +258,9 @@ async fn two_stores_and_the_parser_of_whole_documents_agree_with_a_simple_list()
     assert_eq!(document::items(&yaml).map(|items| items.len()), Some(18));
     for step in 1..150_u64 {
         let random = xxhash_rust::xxh3::xxh3_64(&step.to_le_bytes());
-        let (store, namespace, name) =
-            (&stores[random as usize % 2].1, names[(random >> 8) as usize % 10], (random >> 16) % 8);
+        let store = &stores[random as usize % 2].1;
+        let namespace = names[(random >> 8) as usize % 10];
+        let name = (random >> 16) % 8;
         store.refresh().await.unwrap();
         let groups = expected.entry(namespace.to_owned()).or_default();
         let new = parse_group(&text(name, step)).unwrap();
@@ -289,7 +297,9 @@ async fn a_server_that_has_not_seen_an_owner_yet_does_not_drop_it() {
     assert_eq!(policy.selectors(), [r#"{namespace="shop"}"#]);
     assert!(policy.hidden().names().eq(["customers"]));
 
-    let (bucket, tenant, origin) = (Bucket::memory(), Tenant::single(), Origin::LokiApi);
+    let bucket = Bucket::memory();
+    let tenant = Tenant::single();
+    let origin = Origin::LokiApi;
     let [a, b, c] = [(); 3].map(|()| rule_store(&bucket, Limits::default()).1);
     a.refresh().await.unwrap();
     b.refresh().await.unwrap();
@@ -304,7 +314,8 @@ async fn a_server_that_has_not_seen_an_owner_yet_does_not_drop_it() {
 
 #[tokio::test]
 async fn twenty_writers_succeed_and_a_removed_tenant_starts_anew() {
-    let (bucket, tenant) = (Bucket::memory(), Tenant::single());
+    let bucket = Bucket::memory();
+    let tenant = Tenant::single();
     let nodes = [(); 2].map(|()| rule_store(&bucket.reconnect(), Limits::default()));
     for (_, store) in &nodes {
         store.refresh().await.unwrap();

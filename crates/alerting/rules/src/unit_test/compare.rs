@@ -35,7 +35,8 @@ pub fn alerts(test: &AlertTest, alerts: &[Alert]) -> Option<String> {
     expected.sort_unstable();
     actual.sort_unstable();
     (expected != actual).then(|| {
-        let (name, time) = (&test.alertname, test.eval_time);
+        let name = &test.alertname;
+        let time = test.eval_time;
         format!(
             "    alertname: {name}, time: {time},\n        exp:{},\n        got:{}",
             list(&expected),
@@ -49,7 +50,8 @@ fn list(alerts: &[AlertPair]) -> String {
         Labels::from_pairs(pairs.iter().map(|(name, value)| (name.as_str(), value.as_str()))).to_string()
     };
     let alerts = (0..).zip(alerts).map(|(at, (labels, annotations))| {
-        let (labels, annotations) = (text(labels), text(annotations));
+        let labels = text(labels);
+        let annotations = text(annotations);
         format!("\n            {at}:\n              Labels:{labels}\n              Annotations:{annotations}")
     });
     let alerts: String = alerts.collect();

@@ -53,7 +53,8 @@ impl Fixture {
         let interval_ns = case.interval.unwrap_or(file.evaluation_interval).ns();
         load_series(&store, case, interval_ns).await?;
         load_streams(&store, case, interval_ns).await?;
-        let (clock, limits) = (Clock::manual(0), unlimited());
+        let clock = Clock::manual(0);
+        let limits = unlimited();
         let stores = PerSignal::new(|_| -> Arc<dyn Select> { store.clone() });
         let environment = Arc::new(Environment {
             engines: Engines::new(stores, limits.fixed(), pool.clone(), clock.clone()),
@@ -164,7 +165,8 @@ async fn load_streams(store: &MemoryStore, case: &TestCase, interval_ns: i64) ->
             let Some(Sample::Float(count)) = count else { continue };
             // Equal lines at the same time would count as one.
             for line in 0..count.clamp(0.0, LINES_MAX) as i64 {
-                let (ts_ns, body) = (case.start_ns + at * interval_ns + line, input.line.as_bytes());
+                let ts_ns = case.start_ns + at * interval_ns + line;
+                let body = input.line.as_bytes();
                 batch.add_row(RowRef { ts_ns, body, metadata: LabelsRef::EMPTY });
             }
         }

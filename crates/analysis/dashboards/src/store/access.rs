@@ -208,6 +208,7 @@ impl TenantDashboards {
 }
 
 async fn entry_of(name: &str, version: u64, content: &Bytes) -> Entry {
-    let (name, content) = (name.to_owned(), content.clone());
+    let name = name.to_owned();
+    let content = content.clone();
     base::task::run_blocking(move || Entry::new(&name, version, &content)).await
 }

@@ -88,7 +88,8 @@ impl Files {
         if let Some(scan) = known.as_ref().filter(|scan| scan.began + age > called) {
             return scan.clone();
         }
-        let (directory, before) = (self.directory.clone(), known.clone());
+        let directory = self.directory.clone();
+        let before = known.clone();
         let scan = base::task::run_blocking(move || scan(&directory, before.as_deref())).await;
         known.insert(Arc::new(scan)).clone()
     }
@@ -121,7 +122,9 @@ impl Files {
 
 /// Finds the dashboards breadth-first, so that a limit or a name clash leaves out the deeper ones.
 fn list(directory: &Path) -> Listing {
-    let (mut listing, mut seen, mut visits) = (Listing::default(), HashSet::new(), 0);
+    let mut listing = Listing::default();
+    let mut seen = HashSet::new();
+    let mut visits = 0;
     let mut waiting = VecDeque::from([(directory.to_owned(), String::new())]);
     while let Some((directory, folder)) = waiting.pop_front() {
         // Links can form a cycle.
@@ -175,7 +178,9 @@ impl Listing {
 /// Lists the dashboards in `directory` and builds their entries. The entry of a file whose state is unchanged
 /// since `before` is reused, and a problem is logged only when it is new.
 fn scan(directory: &Path, before: Option<&Scan>) -> Scan {
-    let (began, mut states, listing) = (Instant::now(), HashMap::new(), list(directory));
+    let began = Instant::now();
+    let mut states = HashMap::new();
+    let listing = list(directory);
     if before.is_none_or(|before| before.listing.problems != listing.problems) {
         for problem in &listing.problems {
             tracing::warn!(%problem, "dashboards of trefoil.dashboards_directory are left out");

@@ -55,8 +55,10 @@ struct StoredVersion<'a> {
 impl<'a> StoredVersion<'a> {
     fn of(one: &'a Version) -> Self {
         let content = one.content.as_ref().and_then(|content| serde_json::from_slice(content).ok());
-        let (issuer, subject) = (one.issuer.clone(), one.subject.clone());
-        let (by, message) = (one.by.clone(), one.message.clone());
+        let issuer = one.issuer.clone();
+        let subject = one.subject.clone();
+        let by = one.by.clone();
+        let message = one.message.clone();
         Self { version: one.version, saved_ms: one.saved_ms, by, issuer, subject, message, content }
     }
 
@@ -98,10 +100,13 @@ fn parse(content: &[u8]) -> Result<Vec<StoredVersion<'_>>> {
 /// # Errors
 /// Errors of [`tenant_state::Documents::change`].
 pub async fn add(objects: &Objects, name: &str, versions: Vec<Version>, bytes_max: u64) -> Result<u64> {
-    let (documents, name, versions) = (&objects.documents, &objects.full(&path(name)), &versions);
+    let documents = &objects.documents;
+    let name = &objects.full(&path(name));
+    let versions = &versions;
     let added = documents.change(name, |turn| async move {
         let document = documents.read(name).await?;
-        let (present, added) = (document.as_ref().map_or(0, |document| document.version), versions.clone());
+        let present = document.as_ref().map_or(0, |document| document.version);
+        let added = versions.clone();
         let merge = move || merge(document.as_ref().map_or(b"[]", |one| &one.content[..]), &added, bytes_max);
         let content = base::task::run_blocking(merge).await?;
         Ok(turn.replace(present, &content).await?.then_some(content.len() as u64))

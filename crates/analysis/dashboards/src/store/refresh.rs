@@ -92,7 +92,8 @@ impl TenantDashboards {
         }
         let step = self.index().next_step();
         let marks = self.objects.marks().await?;
-        let (mut listing, shared) = (self.objects.list(kind.name()).await?, self.shared.clone());
+        let mut listing = self.objects.list(kind.name()).await?;
+        let shared = self.shared.clone();
         let changed = base::task::run_blocking(move || {
             shared.index.lock().compare(kind, &mut listing, step);
             listing

@@ -67,9 +67,11 @@ async fn writes_at_the_same_time_share_the_limit() {
 
 #[tokio::test]
 async fn lists_and_uids_have_the_changes_of_other_nodes_at_once_and_limits_after_a_minute() {
-    let (bucket, limits) = (Bucket::memory(), Limits { max_dashboards_count: 3, ..Limits::default() });
+    let bucket = Bucket::memory();
+    let limits = Limits { max_dashboards_count: 3, ..Limits::default() };
     let nodes = [(); 2].map(|()| node(&bucket, limits.clone()));
-    let (one, other) = (at(&nodes[0], 0), at(&nodes[1], 0));
+    let one = at(&nodes[0], 0);
+    let other = at(&nodes[1], 0);
     let name_of = async |uid| other.find(Kind::Dashboard, uid).await.unwrap().map(|(entry, _)| entry.name);
     assert_eq!(name_of("Shop").await, None);
     put(&one, "a", r#"{"title":"A","uid":"Shop"}"#).await.unwrap();
@@ -157,7 +159,8 @@ async fn summaries_are_bounded_charged_and_dropped() {
 
 #[tokio::test]
 async fn contents_count_on_the_memory_of_requests() {
-    let (store, memory) = (node(&Bucket::memory(), Limits::default()), ByteBudget::new("test", 1500));
+    let store = node(&Bucket::memory(), Limits::default());
+    let memory = ByteBudget::new("test", 1500);
     put(&at(&store, 0), "a", &sized(1000)).await.unwrap();
     let documents = store.of(&Tenant::single(), 0, memory.clone());
     let held = documents.read(Kind::Dashboard, "a").await.unwrap();
@@ -178,7 +181,8 @@ async fn twenty_saves_of_one_dashboard_on_two_nodes_all_succeed() {
 
 #[tokio::test]
 async fn a_removed_tenant_has_no_dashboards_and_starts_anew() {
-    let (bucket, tenant) = (Bucket::memory(), Tenant::single());
+    let bucket = Bucket::memory();
+    let tenant = Tenant::single();
     let store = node(&bucket, Limits { max_dashboards_count: 1, ..Limits::default() });
     put(&at(&store, 0), "a", r#"{"title":"Old"}"#).await.unwrap();
     tenant_state::Documents::open(&bucket, tenant_state::StateKind::Pins)

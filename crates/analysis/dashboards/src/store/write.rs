@@ -160,7 +160,9 @@ impl TenantDashboards {
         present: Option<&Document>,
         content: &Bytes,
     ) -> Result<bool> {
-        let (own_name, after, before) = (name.to_owned(), content.clone(), present.cloned());
+        let own_name = name.to_owned();
+        let after = content.clone();
+        let before = present.cloned();
         let (entry, has_new_alias) = base::task::run_blocking(move || {
             let entry = Entry::new(&own_name, version + 1, &after);
             let has_new_alias = entry.alias().is_some()
@@ -200,11 +202,14 @@ impl TenantDashboards {
         state: &State,
         bytes_before: Option<u64>,
     ) -> Result<Reservation<'_>> {
-        let (quotas, tenant) = (&self.store.quotas, &self.objects.tenant);
+        let quotas = &self.store.quotas;
+        let tenant = &self.objects.tenant;
         let limits = quotas.limits(tenant);
         let check =
             |limit, value, subject: &str| quotas.check(tenant, ObjectKind::Dashboard, limit, value, subject);
-        let (mut count, mut bytes, mut memory) = (0, 0, quotas.charge(tenant, ObjectKind::Dashboard));
+        let mut count = 0;
+        let mut bytes = 0;
+        let mut memory = quotas.charge(tenant, ObjectKind::Dashboard);
         let mut index = self.index();
         if let State::Present(entry) = state {
             count = usize::from(bytes_before.is_none());
@@ -238,7 +243,8 @@ impl TenantDashboards {
         content: &Bytes,
         author: Author,
     ) {
-        let (Author { by, issuer, subject, message }, tenant) = (author, &self.objects.tenant);
+        let Author { by, issuer, subject, message } = author;
+        let tenant = &self.objects.tenant;
         let content = Some(content.clone()).filter(|content| !content.is_empty());
         let mut versions = vec![Version {
             version,
@@ -274,7 +280,8 @@ impl TenantDashboards {
         let _turn = self.shared.removing.lock().await;
         for _ in 0..REMOVALS_MAX {
             let Some(name) = self.index().of(kind).oldest_deleted(DELETED_MAX) else { break };
-            let (path, step) = (kind.path(&name), self.index().next_step());
+            let path = kind.path(&name);
+            let step = self.index().next_step();
             match self.objects.read(&path, None).await? {
                 // Another node has created it again.
                 Some(document) if !document.content.is_empty() => return self.refresh_now(kind).await,

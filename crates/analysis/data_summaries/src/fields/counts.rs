@@ -123,7 +123,8 @@ impl FieldCounts {
                 let share = field.total() as f64 / (rows[0] + rows[1]).max(1) as f64;
                 let distinct = field.values.len();
                 let values = field.most_frequent(rows, values_max);
-                let (rank, parser) = (differs.unwrap_or(share), field.parser);
+                let rank = differs.unwrap_or(share);
+                let parser = field.parser;
                 (rank, FieldValues { name, origin, parser, distinct, differs, values })
             })
             .collect();
@@ -148,7 +149,9 @@ impl Field {
     /// values' shares. Rows without the field count as one more value, and so do all rare values together.
     fn difference(&self, rows: [u64; 2]) -> f64 {
         let share = |count: u64, side: usize| count as f64 / rows[side].max(1) as f64;
-        let (mut sum, mut rare, mut with_field) = (0.0, [0.0, 0.0], [0.0, 0.0]);
+        let mut sum = 0.0;
+        let mut rare = [0.0, 0.0];
+        let mut with_field = [0.0, 0.0];
         for values in self.values.values() {
             let shares = [share(values[0], 0), share(values[1], 1)];
             with_field = [with_field[0] + shares[0], with_field[1] + shares[1]];

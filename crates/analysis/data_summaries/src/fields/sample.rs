@@ -98,10 +98,12 @@ impl Sample {
     /// Joins `windows`, each given by its last nanosecond and its count, into parts. `total` is the positive sum of the counts.
     fn proportional_parts(&self, windows: &[(i64, u64)], total: u64) -> Vec<Part> {
         let rows_for = |matches: u64| (matches.saturating_mul(self.rows_max as u64) / total) as usize;
-        let (mut parts, mut start_ns) = (Vec::new(), self.range.start_ns);
+        let mut parts = Vec::new();
+        let mut start_ns = self.range.start_ns;
         // `before` counts the matches in earlier parts, and `own` those in the current one. Each limit is a
         // difference of cumulative shares, so rounding loses no rows overall.
-        let (mut before, mut own) = (0_u64, 0_u64);
+        let mut before = 0_u64;
+        let mut own = 0_u64;
         for (at, &(last_ns, count)) in windows.iter().enumerate() {
             own += count;
             let end_ns = match windows.get(at + 1) {

@@ -33,7 +33,8 @@ pub async fn count(
         return Err(Error::invalid("query must select spans, not compute a metric"));
     };
     let engine = querier.trace_engine();
-    let (tenants, limits) = (querier.tenants().to_vec(), querier.limits());
+    let tenants = querier.tenants().to_vec();
+    let limits = querier.limits();
     let tags = TagsRequest {
         tenants: tenants.clone(),
         range: selection.range,
@@ -94,10 +95,12 @@ async fn matches_over_time(querier: &dyn Querier, spans: &Pipeline, sample: &Sam
     let Expr::Metrics(expr) = traceql::parse(&text)?.expr else {
         return Err(Error::invalid("query must select spans that can be counted"));
     };
-    let (tenants, steps) = (querier.tenants().to_vec(), sample.steps());
+    let tenants = querier.tenants().to_vec();
+    let steps = sample.steps();
     let range_ns = steps.step_ns;
     let query = SpanMetricsRequest { tenants, expr, steps, range_ns };
-    let (engine, limits) = (querier.trace_engine(), querier.limits());
+    let engine = querier.trace_engine();
+    let limits = querier.limits();
     let outcome = engine.metrics(query, &limits).await?;
     Ok(outcome.series)
 }

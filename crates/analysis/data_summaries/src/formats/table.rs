@@ -47,6 +47,7 @@ fn logger(expression: &str) -> Format {
 
 fn access_log(expression: &str) -> Format {
     let parser = Parser::new(expression);
-    let (route, level) = (Route::new(&parser), LevelRule::new(&parser));
+    let route = Route::new(&parser);
+    let level = LevelRule::new(&parser);
     Format { parsers: vec![parser, Parser::new(CLIENT)], route: Some(route), level: Some(level) }
 }

@@ -23,7 +23,8 @@ use std::ops::Range;
 /// Adds the symptoms of requests that have been much worse than a day before for most of the data.
 pub fn detect(system: &mut System<'_>, baseline: &Baseline<'_>, symptoms: &mut Vec<Symptom>) {
     let Some(earlier) = baseline.0.first().filter(|day| age_days(system, day) == 1) else { return };
-    let (timeline, mut found) = (system.timeline, Vec::new());
+    let timeline = system.timeline;
+    let mut found = Vec::new();
     let steps = system.first_step()..timeline.steps;
     if timeline.seconds_of(&steps) < LASTING_SECONDS_MIN {
         return;
@@ -80,8 +81,8 @@ fn same_load<'a>(system: &System<'_>, subject: Subject, earlier: &'a System<'_>)
 
 /// The failed share or the mean duration; `None` if there are too few requests or no durations.
 fn level(load: &Load, sign: Kind, steps: &Range<usize>) -> Option<f64> {
-    let (sums, count) =
-        (if sign == Kind::Errors { &load.failed } else { &load.seconds }, total(&load.count, steps));
+    let sums = if sign == Kind::Errors { &load.failed } else { &load.seconds };
+    let count = total(&load.count, steps);
     (count >= PART_REQUESTS_MIN && !sums.is_empty()).then(|| total(sums, steps) / count)
 }
 
@@ -113,7 +114,8 @@ fn episode(
     sign: Kind,
     data: &Range<usize>,
 ) -> Option<Episode> {
-    let (load, old) = (load_of(system, subject)?, same_load(system, subject, earlier)?);
+    let load = load_of(system, subject)?;
+    let old = same_load(system, subject, earlier)?;
     let all = 0..earlier.timeline.steps;
     // The last third of the day before is closest to the current time of day, at which a daily peak may have begun.
     let usual = level(old, sign, &all)?.max(level(old, sign, &(all.end * 2 / 3..all.end)).unwrap_or(0.0));
@@ -130,7 +132,8 @@ fn episode(
     if !is_worse(steps, 1.0) || !is_worse(&system.timeline.present(), PART_SHARE_MIN) {
         return None;
     }
-    let (count, old_count) = (total(&load.count, steps), total(&old.count, &all));
+    let count = total(&load.count, steps);
+    let old_count = total(&old.count, &all);
     // Failures are compared as shares. Without a count of slow spans, significance depends only on how many
     // requests the earlier mean rests on. Otherwise the shares of slow spans are compared, where slow means
     // above the geometric mean of the two days' durations.

@@ -137,7 +137,8 @@ fn a_weighted_quantile_is_that_of_as_many_copies() {
 #[test]
 fn one_sampled_failure_is_no_episode() {
     let sums: Vec<f64> = (0..120).map(|step| if step == 110 { 10.0 } else { 0.0 }).collect();
-    let (noise, weights) = (Noise::Binomial, &[150.0; 120]);
+    let noise = Noise::Binomial;
+    let weights = &[150.0; 120];
     let test = |unit| Test {
         noise,
         sums: &sums,

@@ -122,7 +122,8 @@ fn is_backlog(values: &[f64], steps: &Range<usize>, usual: f64) -> bool {
 fn steady_rise(timeline: &Timeline, values: &[f64]) -> Option<Episode> {
     let first = values.iter().position(|value| !value.is_nan())?;
     let level = median(values, &[timeline.present()]);
-    let (mut lowest, mut start) = (f64::INFINITY, timeline.steps);
+    let mut lowest = f64::INFINITY;
+    let mut start = timeline.steps;
     // Go back from the newest value to find where the rise began.
     for (step, value) in values.iter().enumerate().skip(first + 1).rev() {
         // If the share has fallen before, the resource is freed from time to time, as memory is by garbage collection.
@@ -133,7 +134,8 @@ fn steady_rise(timeline: &Timeline, values: &[f64]) -> Option<Episode> {
             (lowest, start) = (*value, step);
         }
     }
-    let (steps, rise) = (start..timeline.steps, level - lowest);
+    let steps = start..timeline.steps;
+    let rise = level - lowest;
     let seconds = timeline.seconds_of(&steps);
     // The rise must be at least as large as the remaining headroom, and reach the limit soon at its current
     // rate.
@@ -163,7 +165,8 @@ pub fn of_loop(
     strikes: Vec<usize>,
     repeats: bool,
 ) -> Symptom {
-    let (timeline, end) = (&system.timeline, strikes[strikes.len() - 1] + 1);
+    let timeline = &system.timeline;
+    let end = strikes[strikes.len() - 1] + 1;
     let goes_on = repeats && end + longest_pause(&strikes) >= timeline.steps;
     let steps = strikes[0]..if goes_on { timeline.steps } else { end };
     let events = total(counts, &steps);
@@ -181,7 +184,8 @@ impl Workload<'_> {
     }
 
     fn restarts(&self, kind: Kind, symptoms: &mut Vec<Symptom>) {
-        let (timeline, name) = (&self.system.timeline, self.system.name(self.node));
+        let timeline = &self.system.timeline;
+        let name = self.system.name(self.node);
         let counts = self.sums();
         for run in loops(timeline, &counts) {
             let count_of =
@@ -299,7 +303,8 @@ impl Workload<'_> {
     /// if a resource has become full, or if it is a large rise of CPU or memory in a node that has no request
     /// or call data to show harm (`is_only_sign`).
     fn describe(&self, measure: &Measure, values: &[f64], episode: Episode) -> Symptom {
-        let (timeline, name) = (&self.system.timeline, self.system.name(self.node));
+        let timeline = &self.system.timeline;
+        let name = self.system.name(self.node);
         let (unit, floor, _) = scale_of(measure.kind);
         let peak = values[episode.steps.clone()].iter().copied().fold(0.0, f64::max);
         let usual = Some(median(values, &episode.baseline)).filter(|usual| !usual.is_nan());

@@ -85,7 +85,8 @@ pub fn detect(system: &System<'_>, baseline: &Baseline<'_>, symptoms: &mut Vec<S
 /// Whether a pattern has displaced the lines that a service used to write in every minute. It does not count
 /// after a deployment of the service, because a new version may reword its lines.
 fn displaces_usual_lines(system: &System<'_>, node: usize, counts: &[f64], episode: &Episode) -> bool {
-    let (lines, (own_before, own)) = (&system.nodes[node].lines, episode.rates(counts));
+    let lines = &system.nodes[node].lines;
+    let (own_before, own) = episode.rates(counts);
     let (usual, rate) = episode.rates(lines);
     let mut minutes = lines
         .get(system.first_of_logs..episode.steps.start)
@@ -106,7 +107,8 @@ fn older_than_grid(
     (message, counts): (&Message, &[f64]),
     describe: impl Fn(Episode) -> Symptom,
 ) -> Option<Symptom> {
-    let (timeline, steps) = (&system.timeline, first_step(counts)..counts.len());
+    let timeline = &system.timeline;
+    let steps = first_step(counts)..counts.len();
     let rate = |steps| ratio(total(counts, &steps), timeline.seconds_of(&steps));
     let rate = Some(rate(0..steps.end).min(rate(timeline.present())))
         .filter(|rate| *rate >= UNMEASURED_ERRORS_PER_SECOND_MIN)?;
@@ -132,7 +134,8 @@ fn of_message(
     episode: Episode,
 ) -> Symptom {
     let verb = if message.is_exception { "threw" } else { "logged" };
-    let ((text, own), all) = (wording(message, counts, &episode), episode.during(counts));
+    let (text, own) = wording(message, counts, &episode);
+    let all = episode.during(counts);
     let what = match (quote_line(text), all - own) {
         (quoted, ..0.5) => format!("{verb} {quoted} {}", counted(all, "time")),
         (quoted, _) => format!("{verb} {} like {quoted}", counted(all, "message")),
@@ -143,7 +146,8 @@ fn of_message(
     let is_stray = (STRAY_ERRORS_SHARE_MIN * symptom.events..symptom.events / STRAY_ERRORS_SHARE_MIN)
         .contains(&strays)
         && message.dependency.is_none();
-    let (role, is_excused) = (system.nodes[node].role, message.is_client_error || is_stray);
+    let role = system.nodes[node].role;
+    let is_excused = message.is_client_error || is_stray;
     // Only a pattern that has displaced the usual lines gets here without being a warning or an error.
     symptom.is_indirect = message.level == Level::Info && !message.is_exception;
     let (usual, rate) = symptom.episode.rates(counts);
@@ -198,8 +202,10 @@ fn crashes(system: &System<'_>, node: usize, message: &Message, counts: &[f64]) 
 /// everything that a new service logs is new. For a service that logs only when something is wrong, the
 /// earlier silence counts as a baseline without errors.
 fn episodes(system: &System<'_>, node: usize, counts: &[f64]) -> Vec<Episode> {
-    let (node, timeline) = (&system.nodes[node], &system.timeline);
-    let (all, signals) = (0..timeline.steps, [&node.lines, &node.requests.count]);
+    let node = &system.nodes[node];
+    let timeline = &system.timeline;
+    let all = 0..timeline.steps;
+    let signals = [&node.lines, &node.requests.count];
     let is_quiet = matches!(node.role, Role::Database | Role::Resolver)
         || total(&node.error_lines, &all).max(total(counts, &all))
             >= QUIET_ERROR_SHARE_MIN * total(&node.lines, &all)
@@ -214,7 +220,8 @@ fn episodes(system: &System<'_>, node: usize, counts: &[f64]) -> Vec<Episode> {
 /// harmful if it is steep, is spread over time, and is large relative to the service's requests, or to its
 /// lines if it has no requests.
 fn describe(system: &System<'_>, node: usize, what: &str, counts: &[f64], episode: Episode) -> Symptom {
-    let (name, timeline) = (system.name(node), &system.timeline);
+    let name = system.name(node);
+    let timeline = &system.timeline;
     let usual = episode.rates(counts).0;
     let earlier_steps = 0..episode.steps.start.saturating_sub(TRANSITION_STEPS_MAX);
     let comparison = match usual * episode.steps.len() as f64 {
@@ -229,8 +236,8 @@ fn describe(system: &System<'_>, node: usize, what: &str, counts: &[f64], episod
     let baseline = Some(usual / timeline.step_seconds);
     let chart = chart(timeline, format!("Error logs of {name}"), Unit::PerSecond, values, baseline);
     let events = episode.during(counts) - usual * episode.steps.len() as f64;
-    let (requests, seconds) =
-        (episode.during(&system.nodes[node].requests.count), timeline.seconds_of(&episode.steps));
+    let requests = episode.during(&system.nodes[node].requests.count);
+    let seconds = timeline.seconds_of(&episode.steps);
     let share = ratio(
         events,
         if requests > 0.0 { requests } else { episode.during(&system.nodes[node].lines).max(events) },

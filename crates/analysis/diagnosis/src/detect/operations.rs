@@ -26,7 +26,8 @@ const CONTINUATIONS_MAX: usize = 32;
 const EXAMPLES_MAX: usize = 200;
 
 pub fn detect(system: &System<'_>, symptoms: &mut Vec<Symptom>) {
-    let (traces, start) = (&system.traces, symptoms.len());
+    let traces = &system.traces;
+    let start = symptoms.len();
     let is_judged = |span: &usize| {
         !traces.spans[*span].is_failed
             && !traces.is_call(*span)
@@ -37,7 +38,8 @@ pub fn detect(system: &System<'_>, symptoms: &mut Vec<Symptom>) {
         traces.order.iter().copied().filter(is_judged).map(|span| (traces.operations[span], span)).collect();
     parents.sort_unstable();
     // Each link is the operation of a child, the parent span, and the child span.
-    let (mut links, mut next) = (Vec::new(), Vec::new());
+    let mut links = Vec::new();
+    let mut next = Vec::new();
     for parents in parents.chunk_by(|a, b| a.0 == b.0).filter(|parents| parents.len() >= SPANS_MIN) {
         links.clear();
         for &(_, parent) in parents {
@@ -155,9 +157,11 @@ fn describe(
     unit: f64,
     episode: Episode,
 ) -> Option<Symptom> {
-    let (parent, child) = (&system.traces.spans[link.0], &system.traces.spans[link.1]);
+    let parent = &system.traces.spans[link.0];
+    let child = &system.traces.spans[link.1];
     let (usual, share) = episode.levels(missing, counts);
-    let (service, timeline) = (&parent.source.service, &system.timeline);
+    let service = &parent.source.service;
+    let timeline = &system.timeline;
     let node = system.node_id(service).filter(|_| usual <= USUAL_SHARE_MAX)?;
     // If an operation vanishes together with a similar number of error logs, it was only handling those errors.
     let (errors_before, errors) = episode.rates(&system.nodes[node].error_lines);

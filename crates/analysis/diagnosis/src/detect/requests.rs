@@ -90,7 +90,8 @@ fn chronic_failures(system: &System<'_>, load: &Load, unit: f64) -> Option<Episo
         return None;
     }
     let onset = first_step(&load.failed).max(steps.start);
-    let (healthy, failing) = (steps.start..onset, onset..steps.end);
+    let healthy = steps.start..onset;
+    let failing = onset..steps.end;
     let share = |steps| (total(&load.failed, steps), total(&load.count, steps));
     let has_healthy_start = system.timeline.seconds_of(&healthy) >= HEALTHY_START_SECONDS_MIN
         && contrast_of_shares(share(&healthy), share(&failing)) >= SIGNIFICANCE_STRONG * unit;
@@ -102,7 +103,8 @@ fn chronic_failures(system: &System<'_>, load: &Load, unit: f64) -> Option<Episo
 /// tested. With aggregates only, the logarithm of the mean duration is tested. A steady `climb` replaces the
 /// result if the test finds no strong ongoing episode.
 fn slowness(system: &System<'_>, subject: Subject, sign: Kind, load: &Load, symptoms: &mut Vec<Symptom>) {
-    let (timeline, unit) = (&system.timeline, load.unit(&system.traces));
+    let timeline = &system.timeline;
+    let unit = load.unit(&system.traces);
     let episodes = if load.slow.is_empty() {
         let weight = |step: usize| (load.count[step] / unit).min(STEP_WEIGHT_MAX);
         let (sums, weights) = logarithms(&ratios(&load.seconds, &load.count), ADDED_SECONDS_MIN, &weight);
@@ -188,7 +190,8 @@ fn phases(system: &System<'_>, load: &Load, episode: Episode) -> Vec<Episode> {
 /// Detects durations that grow from each sixth of the data to the next, until they are a multiple of the initial value. The change test
 /// mistakes such growth for noise.
 fn climb(system: &System<'_>, load: &Load) -> Option<Episode> {
-    let (first, end) = (first_step(&load.count), system.timeline.steps);
+    let first = first_step(&load.count);
+    let end = system.timeline.steps;
     let part = |sixth: usize| first + (end - first) * sixth / 6..first + (end - first) * (sixth + 1) / 6;
     let mean = |sixth| ratio(total(&load.seconds, &part(sixth)), total(&load.count, &part(sixth)));
     let is_climbing = (1..6).all(|sixth| mean(sixth) > mean(sixth - 1))

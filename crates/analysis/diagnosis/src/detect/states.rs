@@ -42,9 +42,11 @@ impl Workload<'_> {
     /// Adds a symptom for each time in which a scrape target was down or a service was unavailable. A short
     /// outage is reported only if it reaches the end of the data.
     pub fn outages(&self, symptoms: &mut Vec<Symptom>) {
-        let (timeline, name) = (&self.system.timeline, self.system.name(self.node));
+        let timeline = &self.system.timeline;
+        let name = self.system.name(self.node);
         for measure in &self.measures {
-            let (values, is_scrape) = (timeline.values(&measure.values), measure.kind == MeasureKind::Up);
+            let values = timeline.values(&measure.values);
+            let is_scrape = measure.kind == MeasureKind::Up;
             for steps in times_of(&values, |value| value < 0.5) {
                 let least = if is_scrape { SCRAPE_DOWN_SECONDS_MIN } else { UNAVAILABLE_SECONDS_MIN };
                 let is_lasting = timeline.seconds_of(&steps) >= least;
@@ -52,7 +54,8 @@ impl Workload<'_> {
                     continue;
                 }
                 let was_up = values[..steps.start].iter().any(|value| *value >= 0.5);
-                let (span, place) = (duration(timeline.seconds_of(&steps)), self.place(measure));
+                let span = duration(timeline.seconds_of(&steps));
+                let place = self.place(measure);
                 let (mut text, title) = if is_scrape {
                     let target = &measure.instance;
                     (
@@ -105,7 +108,8 @@ impl Workload<'_> {
     /// Compares the whole workload's fault count with the count at the start of the data. Single series
     /// cannot be compared, because a series often exists only while there is a fault.
     pub fn faults(&self, symptoms: &mut Vec<Symptom>) {
-        let (timeline, name) = (&self.system.timeline, self.system.name(self.node));
+        let timeline = &self.system.timeline;
+        let name = self.system.name(self.node);
         let counts = self.sums();
         let first = self.system.first_data.min(timeline.steps);
         let early = first..(first + timeline.steps_in(FAULT_SECONDS_MIN)).min(timeline.steps);
@@ -153,12 +157,14 @@ impl Workload<'_> {
     }
 
     pub fn events(&self, symptoms: &mut Vec<Symptom>) {
-        let (timeline, name) = (&self.system.timeline, self.system.name(self.node));
+        let timeline = &self.system.timeline;
+        let name = self.system.name(self.node);
         let counts = self.sums();
         let weights = timeline.ones(self.system.first_data..timeline.steps);
         for episode in Test::new(Noise::Poisson, &counts, &weights, EVENT_FACTOR, timeline).episodes() {
             let Some(measure) = self.active_in(&episode.steps) else { continue };
-            let ((usual, rate), events) = (episode.rates(&counts), episode.during(&counts));
+            let (usual, rate) = episode.rates(&counts);
+            let events = episode.during(&counts);
             let text = format!(
                 "{name}: {events:.0} {} {}, where {:.0} would be usual",
                 measure.title,

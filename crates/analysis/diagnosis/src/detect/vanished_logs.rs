@@ -49,7 +49,8 @@ pub fn detect(system: &System<'_>, observations: &Observations, symptoms: &mut V
     }
     for (node, mut patterns) in by_node {
         patterns.truncate(PATTERNS_MAX);
-        let (logger, mut found) = (Logger::new(system, node, patterns), Vec::new());
+        let logger = Logger::new(system, node, patterns);
+        let mut found = Vec::new();
         logger.judge(0..logger.patterns.len(), &[], &mut found);
         // A new version may word its logs differently.
         found.retain(|one| {
@@ -76,13 +77,15 @@ fn settle(missing: &mut [f64]) {
 
 impl<'a> Logger<'a> {
     fn new(system: &'a System<'a>, id: usize, patterns: Vec<&'a Message>) -> Self {
-        let (node, timeline) = (&system.nodes[id], &system.timeline);
+        let node = &system.nodes[id];
+        let timeline = &system.timeline;
         let mut worded: Vec<_> = patterns.into_iter().map(|one| (words_of(&one.text), one)).collect();
         worded.sort_by(|a, b| a.0.cmp(&b.0));
         let common = |a: &[&str], b: &[&str]| a.iter().zip(b).take_while(|(a, b)| a == b).count();
         let shared = worded.windows(2).map(|two| common(&two[0].0, &two[1].0)).collect();
         let patterns: Vec<&Message> = worded.into_iter().map(|(_, message)| message).collect();
-        let (mut sum, mut sums) = (timeline.zeros(), vec![timeline.zeros()]);
+        let mut sum = timeline.zeros();
+        let mut sums = vec![timeline.zeros()];
         for message in &patterns {
             Timeline::add(&mut sum, &message.count);
             sums.push(sum.clone());
@@ -139,14 +142,16 @@ impl<'a> Logger<'a> {
         followed: &[usize],
         symptoms: &mut Vec<Symptom>,
     ) {
-        let (timeline, node) = (&self.system.timeline, &self.system.nodes[self.node]);
+        let timeline = &self.system.timeline;
+        let node = &self.system.nodes[self.node];
         let (counts, _) = self.references[followed[0]];
         if (self.early.start..timeline.settled)
             .all(|step| lines[step] >= (1.0 - MISSING_SHARE_MIN) * counts[step])
         {
             return;
         }
-        let (mut due, mut missing) = (timeline.zeros(), timeline.zeros());
+        let mut due = timeline.zeros();
+        let mut missing = timeline.zeros();
         for step in self.early.start..timeline.settled {
             due[step] = followed.iter().map(|index| self.references[*index].0[step]).fold(f64::MAX, f64::min);
             missing[step] = due[step] - lines[step];

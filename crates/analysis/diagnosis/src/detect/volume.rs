@@ -23,7 +23,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 pub fn detect(system: &System<'_>, symptoms: &mut Vec<Symptom>) {
-    let (timeline, whole) = (&system.timeline, &system.nodes[WHOLE]);
+    let timeline = &system.timeline;
+    let whole = &system.nodes[WHOLE];
     let all = timeline.sum([&whole.requests.count, &whole.lines]);
     let unit = system.traces.unit(system.traces.order.iter().copied()).unwrap_or(1.0);
     let blackouts = silences(timeline, (&all, unit), system.first_step());
@@ -65,7 +66,8 @@ pub fn detect(system: &System<'_>, symptoms: &mut Vec<Symptom>) {
 /// Detects services that stopped too long ago for the grid to show their usual rate. This is an incident if they were steadily active at
 /// this time on all earlier days.
 pub fn detect_absent(system: &mut System<'_>, baseline: &Baseline<'_>, symptoms: &mut Vec<Symptom>) {
-    let (timeline, is_complete) = (system.timeline, !system.observations.is_incomplete);
+    let timeline = system.timeline;
+    let is_complete = !system.observations.is_incomplete;
     let has_data =
         |day: &&System<'_>| !day.observations.has_only_volumes && day.first_step() < day.timeline.steps;
     let days = Vec::from_iter(baseline.0.iter().filter(has_data).filter(|_| is_complete));
@@ -93,7 +95,8 @@ pub fn detect_absent(system: &mut System<'_>, baseline: &Baseline<'_>, symptoms:
             continue;
         }
         symptoms.retain(|one| !is_same(one));
-        let (span, day) = (duration(timeline.seconds_of(&steps)), name_of(system, own[0].0));
+        let span = duration(timeline.seconds_of(&steps));
+        let day = name_of(system, own[0].0);
         let name = if id == WHOLE { "any service" } else { name };
         let text = format!("No data arrived from {name} for at least {span}, unlike at the same time {day}");
         let episode = Episode::against_earlier_day(steps, f64::MAX);
@@ -136,8 +139,10 @@ pub fn detect_places(system: &System<'_>, instances: &[Instance], symptoms: &mut
 }
 
 fn traffic(system: &System<'_>, node: usize, symptoms: &mut Vec<Symptom>) {
-    let (timeline, counts) = (&system.timeline, &system.nodes[node].requests.count);
-    let (subject, unit) = (Subject::Requests(node, None), system.nodes[node].requests.unit(&system.traces));
+    let timeline = &system.timeline;
+    let counts = &system.nodes[node].requests.count;
+    let subject = Subject::Requests(node, None);
+    let unit = system.nodes[node].requests.unit(&system.traces);
     let is_minor = |episode: &Episode| {
         let (usual, rate) = episode.rates(counts);
         timeline.seconds_of(&episode.steps) < NOTABLE_SECONDS_MIN
@@ -181,7 +186,8 @@ fn traffic(system: &System<'_>, node: usize, symptoms: &mut Vec<Symptom>) {
 /// Detects a drop in the log lines of a service whose requests are not counted, for which this is the only
 /// sign of less work. A changed setting can also reduce the lines, so this is not an incident.
 fn fewer_lines(system: &System<'_>, node: usize, symptoms: &mut Vec<Symptom>) {
-    let (timeline, lines) = (&system.timeline, &system.nodes[node].lines);
+    let timeline = &system.timeline;
+    let lines = &system.nodes[node].lines;
     if lines.is_empty() {
         return;
     }
@@ -197,7 +203,8 @@ fn fewer_lines(system: &System<'_>, node: usize, symptoms: &mut Vec<Symptom>) {
                 system.name(node),
                 window(timeline, &episode.steps)
             );
-            let (kind, severity) = (Kind::TrafficDrop, (1.0 - rate / usual) / 2.0);
+            let kind = Kind::TrafficDrop;
+            let severity = (1.0 - rate / usual) / 2.0;
             symptoms.push(Symptom {
                 kind,
                 sign: kind,
@@ -218,7 +225,8 @@ fn changes(timeline: &Timeline, (counts, unit): (&[f64], f64), first: usize, fac
     // Keep an episode only if the change shows between the windows right before and after its start, and the
     // rate before it was steady.
     episodes.retain(|episode| {
-        let (start, length) = (episode.steps.start, timeline.steps_in(ONSET_SECONDS).max(2));
+        let start = episode.steps.start;
+        let length = timeline.steps_in(ONSET_SECONDS).max(2);
         let rate = |steps: Range<usize>| ratio(total(counts, &steps), steps.len() as f64);
         let before = rate(start.saturating_sub(length).max(first + 1)..start);
         let after = rate(start..(start + length).min(episode.steps.end));

@@ -35,7 +35,8 @@ impl Group<'_> {
         system: &System<'_>,
         deployments: &[(usize, &Deployment)],
     ) -> (String, Vec<Evidence>) {
-        let (lead, harm) = (self.lead, self.harm);
+        let lead = self.lead;
+        let harm = self.harm;
         let mut summary = harm.text.clone();
         let mut evidence = vec![evidence_of(system, harm)];
         let mut fact =
@@ -51,7 +52,8 @@ impl Group<'_> {
                 .filter(|apart| !(is_merged && apart.is_of_source && one.node != lead.cause))
         };
         if let Some(apart) = own().take(3).find_map(of_all) {
-            let (name, value) = (apart.name, apart.value);
+            let name = apart.name;
+            let value = apart.value;
             summary += &format!(
                 "; {} with {name} = {value}",
                 if apart.bad_share > ONLY_SHARE_MIN { "only" } else { "mostly" }
@@ -90,7 +92,8 @@ impl Group<'_> {
     /// and a note on simultaneous problems. Each chart title appears once, and each sign at most twice per
     /// node.
     fn add_other_facts(&self, system: &System<'_>, evidence: &mut Vec<Evidence>) {
-        let (lead, harm) = (self.lead, self.harm);
+        let lead = self.lead;
+        let harm = self.harm;
         let current =
             || [lead].into_iter().chain(self.symptoms.iter().copied().filter(|one| !self.is_past(one)));
         for signs in [&[Kind::Errors, Kind::Unreachable][..], &[Kind::Latency]] {
@@ -141,7 +144,8 @@ pub fn evidence_of(system: &System<'_>, symptom: &Symptom) -> Evidence {
 
 /// Returns evidence that has only the time range of a symptom filled in.
 fn during(system: &System<'_>, symptom: &Symptom) -> Evidence {
-    let (timeline, steps) = (&system.timeline, &symptom.episode.steps);
+    let timeline = &system.timeline;
+    let steps = &symptom.episode.steps;
     let [start_ms, end_ms] = [steps.start, steps.end].map(|step| Some(timeline.start_ms(step)));
     Evidence { start_ms, end_ms, ..Evidence::default() }
 }

@@ -111,7 +111,8 @@ impl<'a> Group<'a> {
     fn new(system: &System<'_>, mut symptoms: Vec<&'a Symptom>) -> Option<Self> {
         symptoms.sort_by(|a, b| b.strength().total_cmp(&a.strength()));
         let is_serving = |one: &Symptom| {
-            let (steps, requests) = (&one.episode.steps, &system.nodes[one.cause].requests.count);
+            let steps = &one.episode.steps;
+            let requests = &system.nodes[one.cause].requests.count;
             total(requests, &(steps.start.midpoint(steps.end)..steps.end)) > 0.0
         };
         // An indirect symptom does not make an incident while its cause still serves requests in the second

@@ -28,8 +28,10 @@ pub struct ScoreFacts {
 
 impl ScoreFacts {
     pub fn of(system: &System<'_>, group: &Group<'_>, is_deployed: bool) -> Self {
-        let (timeline, lead, latest, mut signs) =
-            (&system.timeline, group.lead, group.latest(), BTreeSet::new());
+        let timeline = &system.timeline;
+        let lead = group.lead;
+        let latest = group.latest();
+        let mut signs = BTreeSet::new();
         // Each sign counts once at the cause itself, and once for all other nodes together.
         let distinct = group.symptoms.iter().filter(|one| signs.insert((one.sign, one.node == one.cause)));
         // The reach comes from the symptoms of the lead's kind that show at the cause or in direct calls to

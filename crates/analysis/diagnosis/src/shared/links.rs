@@ -37,11 +37,13 @@ pub fn blame(inquiry: &mut Inquiry<'_>) {
         }
     }
     roots.sort_by(|a, b| {
-        let (a, b) = (&inquiry.suspects[*a], &inquiry.suspects[*b]);
+        let a = &inquiry.suspects[*a];
+        let b = &inquiry.suspects[*b];
         b.standing.cmp(&a.standing).then(b.size.total_cmp(&a.size))
     });
     for (position, &effect) in roots.iter().enumerate() {
-        let (all, own) = (&inquiry.suspects, &inquiry.suspects[effect]);
+        let all = &inquiry.suspects;
+        let own = &inquiry.suspects[effect];
         let origins = Vec::from_iter(roots[..position].iter().copied().filter(|origin| {
             are_together(inquiry, *origin, effect) && !inquiry.began_before(own, &all[*origin])
         }));
@@ -79,7 +81,8 @@ fn keep_as_rival(inquiry: &mut Inquiry<'_>, origin: usize, effect: usize) {
         |index: usize| inquiry.system.nodes[inquiry.suspects[index].cause].role == Role::Database;
     let own = &inquiry.suspects[effect];
     if is_database(origin) != is_database(effect) && own.standing >= Standing::OwnError {
-        let (cause, root) = (own.cause, inquiry.root(origin));
+        let cause = own.cause;
+        let root = inquiry.root(origin);
         inquiry.suspects[root].rivals.push(cause);
     }
 }
@@ -107,7 +110,8 @@ fn error_of(inquiry: &Inquiry<'_>, suspect: &Suspect) -> Option<u64> {
 /// Whether `effect` runs in `origin`, calls it, is a database that it calls, or is the same database under another name.
 fn is_linked(inquiry: &Inquiry<'_>, origin: &Suspect, effect: &Suspect) -> bool {
     let system = inquiry.system;
-    let (cause, node) = (&system.nodes[origin.cause], &system.nodes[effect.cause]);
+    let cause = &system.nodes[origin.cause];
+    let node = &system.nodes[effect.cause];
     if cause.role == Role::Database && node.role == Role::Database {
         // If both nodes have clients, or both have a log, they are two different databases.
         return cause.may_be(&node.product)
@@ -154,7 +158,8 @@ fn began_with_lead(inquiry: &Inquiry<'_>, origin: &Suspect, effect: &Suspect) ->
 /// standing of at least `Named`, only shared infrastructure or a general traffic surge qualifies, and only if
 /// no known call leads to it.
 fn may_explain(inquiry: &Inquiry<'_>, origin: &Suspect, effect: &Suspect) -> bool {
-    let (cause, node) = (&inquiry.system.nodes[origin.cause], &inquiry.system.nodes[effect.cause]);
+    let cause = &inquiry.system.nodes[origin.cause];
+    let node = &inquiry.system.nodes[effect.cause];
     if node.has_known_calls() || effect.standing >= Standing::Named {
         let is_common =
             !matches!(cause.role, Role::Service | Role::Proxy) || origin.standing == Standing::Surge;

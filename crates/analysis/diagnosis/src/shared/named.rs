@@ -67,7 +67,8 @@ pub fn blame(inquiry: &mut Inquiry<'_>) {
 /// `None` if those errors are too few or too brief to explain its problem, or if the suspect already has a
 /// parent.
 fn complaint_of<'a>(inquiry: &Inquiry<'a>, index: usize) -> Option<Complaint<'a>> {
-    let (system, suspect) = (inquiry.system, &inquiry.suspects[index]);
+    let system = inquiry.system;
+    let suspect = &inquiry.suspects[index];
     let symptoms = || suspect.symptoms.iter().map(|index| (*index, &inquiry.symptoms[*index]));
     let is_own = |one: &Symptom| one.node == suspect.cause;
     // Traces blame the far end of a call whose name was not resolved, so the messages of its callers count too.
@@ -137,7 +138,8 @@ fn is_own_fault(
     target: usize,
     known: Option<usize>,
 ) -> bool {
-    let (system, suspect) = (inquiry.system, &inquiry.suspects[complaint.suspect]);
+    let system = inquiry.system;
+    let suspect = &inquiry.suspects[complaint.suspect];
     let known = known.map(|index| &inquiry.suspects[index]);
     let standing = known.map_or(Standing::Unclear, |known| known.standing);
     let episode = &inquiry.symptoms[complaint.symptom].episode;
@@ -170,10 +172,13 @@ fn is_own_fault(
 /// Raises the standing of a dependency that clients name, and quotes their errors if the dependency provides little evidence
 /// itself.
 fn accuse(inquiry: &mut Inquiry<'_>, index: usize, complaints: &[&Complaint<'_>]) {
-    let (system, symptoms, suspect) = (inquiry.system, inquiry.symptoms, &inquiry.suspects[index]);
+    let system = inquiry.system;
+    let symptoms = inquiry.symptoms;
+    let suspect = &inquiry.suspects[index];
     let by_events = complaints.iter().map(|one| (one.symptom, symptoms[one.symptom].events));
     let Some((quoted, _)) = largest(by_events) else { return };
-    let (cause, symptom) = (suspect.cause, &symptoms[quoted]);
+    let cause = suspect.cause;
+    let symptom = &symptoms[quoted];
     let is_harmed = suspect.has_relayed_errors || suspect.shows(&[Kind::Errors, Kind::Latency]);
     let speaks = |one: &Symptom| {
         one.is_incident()

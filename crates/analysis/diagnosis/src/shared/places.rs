@@ -75,7 +75,8 @@ fn cases(inquiry: &Inquiry<'_>) -> Vec<Case> {
 /// Scores the evidence against a place. Returns `None` if it is too weak: one bad process does not make its
 /// host bad.
 fn score(inquiry: &Inquiry<'_>, place: usize, confined: &[Confinement]) -> Option<f64> {
-    let (system, first) = (inquiry.system, confined.first()?.suspect);
+    let system = inquiry.system;
+    let first = confined.first()?.suspect;
     let symptoms = || confined.iter().map(|one| &inquiry.symptoms[one.symptom]);
     let causes = BTreeSet::from_iter(symptoms().filter_map(|symptom| separate_cause(inquiry, symptom)));
     let mut services = BTreeSet::from_iter(symptoms().map(|symptom| symptom.node));
@@ -124,7 +125,8 @@ fn has_own_problem(inquiry: &Inquiry<'_>, place: usize, first: usize, confined: 
 
 /// Makes `place` the parent of the suspects in `confined`, and describes it by their strongest symptom.
 fn convict(inquiry: &mut Inquiry<'_>, place: usize, confined: &[Confinement]) {
-    let (system, symptoms) = (inquiry.system, inquiry.symptoms);
+    let system = inquiry.system;
+    let symptoms = inquiry.symptoms;
     let Some((first, _)) = largest(confined.iter().map(|one| (one, symptoms[one.symptom].strength()))) else {
         return;
     };

@@ -73,8 +73,8 @@ fn only_application(system: &System<'_>, proxy: usize) -> Option<usize> {
 /// Finds the dependency that each message blames, and adds nodes for dependencies that appear only in messages.
 pub fn add(system: &mut System<'_>, directory: &Directory<'_>, messages: &[Message]) {
     let of_role = |role| system.services().filter(move |(_, node)| node.role == role).map(|(id, _)| id);
-    let (databases, resolvers): (Vec<usize>, Vec<usize>) =
-        (of_role(Role::Database).collect(), of_role(Role::Resolver).collect());
+    let databases: Vec<usize> = of_role(Role::Database).collect();
+    let resolvers: Vec<usize> = of_role(Role::Resolver).collect();
     let mut blame = |message: &Message| {
         // The addresses in the log of a database are its clients, and those in the log of a DNS server are the queried names.
         // Neither are dependencies.
@@ -85,7 +85,8 @@ pub fn add(system: &mut System<'_>, directory: &Directory<'_>, messages: &[Messa
         }
         let near =
             |all: &[usize]| Vec::from_iter(all.iter().copied().filter(|id| !system.are_apart(*id, client)));
-        let (databases, resolvers) = (near(&databases), near(&resolvers));
+        let databases = near(&databases);
+        let resolvers = near(&resolvers);
         let blamed = match message.dependency.as_ref()? {
             Dependency::Dns(name) => unresolved(system, directory, &resolvers, name, &message.text),
             peer => unanswered(system, directory, &databases, client, peer),

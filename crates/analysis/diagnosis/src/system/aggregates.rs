@@ -40,7 +40,8 @@ fn add_to(load: &mut Load, [count, failed, seconds]: [&[f64]; 3], timeline: &Tim
 
 fn add_operation(system: &mut System<'_>, requests: &Requests) {
     let Some(id) = system.add_node(&requests.service) else { return };
-    let (node, timeline) = (&mut system.nodes[id], &system.timeline);
+    let node = &mut system.nodes[id];
+    let timeline = &system.timeline;
     let add = |load: &mut Load| {
         add_to(load, [&requests.count, &requests.failed, &requests.seconds], timeline);
         accumulate(&mut load.rejected, &requests.rejected, timeline);
@@ -90,7 +91,8 @@ fn add_edge(system: &mut System<'_>, directory: &Directory<'_>, calls: &Calls) -
     let is_answered = !calls.is_unanswered && system.nodes[server].is_instrumented();
     system.nodes[client].is_in_graph |= !is_proxy && !calls.is_partial;
     system.nodes[server].is_in_graph |= is_answered && !is_proxy;
-    let (edge, timeline) = (&mut system.edges[id], &system.timeline);
+    let edge = &mut system.edges[id];
+    let timeline = &system.timeline;
     edge.is_auxiliary = calls.is_partial;
     edge.calls.queries.clone_from(&calls.queries);
     add_to(&mut edge.calls, [&calls.count, &calls.failed, &calls.client_seconds], timeline);

@@ -42,10 +42,13 @@ fn places_of(source: &Source) -> [&str; 2] {
 fn sightings<'a>(system: &System<'a>, instances: &'a [Instance]) -> Vec<Sighting<'a>> {
     let mut all = Vec::new();
     for (index, one) in instances.iter().enumerate() {
-        let (name, places, instance) = (&one.name, [&*one.node, &*one.zone], Some(index));
+        let name = &one.name;
+        let places = [&*one.node, &*one.zone];
+        let instance = Some(index);
         all.extend(system.node_id(&one.service).map(|node| Sighting { node, name, places, instance }));
     }
-    let (spans, mut seen) = (system.traces.spans, HashSet::new());
+    let spans = system.traces.spans;
+    let mut seen = HashSet::new();
     for (node, own) in system.nodes.iter().enumerate() {
         let sources = own.requests.spans.iter().map(|span| &spans[*span].source);
         for source in sources.filter(|source| seen.insert(Arc::as_ptr(source))) {

@@ -120,7 +120,8 @@ fn add_example_requests(system: &mut System<'_>, node: NodeId, requests: &[Event
 /// the latest sampled requests were rejected, that share is applied to all requests in those steps and later,
 /// even without an onset. Otherwise rejections count only if the sample shows a significant rise.
 fn estimate_rejections(system: &mut System<'_>, node: NodeId) {
-    let (traces, load) = (&system.traces, &mut system.nodes[node.0].requests);
+    let traces = &system.traces;
+    let load = &mut system.nodes[node.0].requests;
     if load.queries.rejections.is_some() {
         return;
     }
@@ -131,7 +132,8 @@ fn estimate_rejections(system: &mut System<'_>, node: NodeId) {
     let steps = sample.chunk_by(|a, b| a.0 == b.0).rev().take_while(|step| share(step) > 0.5);
     let latest = Vec::from_iter(steps.flatten().copied());
     if latest.len() >= OPERATION_REQUESTS_MIN {
-        let (share, since) = (share(&latest), latest[latest.len() - 1].0);
+        let share = share(&latest);
+        let since = latest[latest.len() - 1].0;
         load.rejected.iter_mut().zip(&load.count).skip(since).for_each(|(own, all)| *own = share * all);
     } else {
         estimate_rises(&system.timeline, &sample, load);
@@ -176,7 +178,8 @@ fn add_own_parts(system: &mut System<'_>, calls: &[Call]) {
     waits.sort_unstable_by_key(|wait| (wait.request, wait.caller));
     let mut intervals_ns = Vec::new();
     for of_request in waits.chunk_by(|a, b| a.request == b.request) {
-        let (traces, Wait { request, caller, .. }) = (&system.traces, of_request[0]);
+        let traces = &system.traces;
+        let Wait { request, caller, .. } = of_request[0];
         let call_spans = of_request.iter().map(|wait| &traces[wait.call]);
         intervals_ns.clear();
         intervals_ns
@@ -185,7 +188,8 @@ fn add_own_parts(system: &mut System<'_>, calls: &[Call]) {
         let waited_seconds = request.seconds(traces).min(union_length(&mut intervals_ns) as f64 / 1e9);
         let is_failed_by_call =
             traces[request].is_failed && of_request.iter().any(|wait| wait.has_failed(system));
-        let (step, weight) = (request.step(traces), request.weight(traces));
+        let step = request.step(traces);
+        let weight = request.weight(traces);
         system[caller].own_seconds[step] -= weight * waited_seconds;
         if is_failed_by_call {
             system[caller].own_failed[step] -= weight;

@@ -20,7 +20,8 @@ use crate::timeline::{Timeline, first_step, quantile};
 /// requests sent, or `MISMATCH_SHARE_MAX` of them if that is more. For example, 100 sent and 95 received give
 /// 5 / 10 = 0.5. The result is the median over the blocks in which both sides have requests.
 fn mismatch(timeline: &Timeline, sent: &[f64], received: &[f64]) -> Option<f64> {
-    let (first, length) = (first_step(sent).max(first_step(received)), timeline.steps_in(BLOCK_SECONDS));
+    let first = first_step(sent).max(first_step(received));
+    let length = timeline.steps_in(BLOCK_SECONDS);
     let blocks = |counts: &[f64]| {
         let settled = counts.get(first..timeline.settled).unwrap_or_default();
         Vec::from_iter(settled.chunks(length).map(|block| block.iter().sum::<f64>()))
@@ -84,7 +85,8 @@ pub fn link_proxies(system: &mut System<'_>) {
     for proxy in Vec::from_iter(system.services().filter(|(_, node)| is_unlinked(node)).map(|(id, _)| id)) {
         for (server, calls) in passed_requests(system, proxy) {
             let Some(id) = system.add_edge(proxy, server, PeerKind::Service) else { continue };
-            let (edge, timeline) = (&mut system.edges[id], &system.timeline);
+            let edge = &mut system.edges[id];
+            let timeline = &system.timeline;
             edge.is_auxiliary = true;
             accumulate(&mut edge.calls.count, &calls.count, timeline);
             accumulate(&mut edge.calls.failed, &calls.failed, timeline);
@@ -99,7 +101,8 @@ fn passed_requests(system: &System<'_>, proxy: usize) -> Vec<(usize, Load)> {
     let own = &system.nodes[proxy];
     let mismatch = |sent: &Load, received: &Load| mismatch(&system.timeline, &sent.count, &received.count);
     let passed = |sent: &Load, received: &Load| {
-        let (failed, seconds) = (received.failed.clone(), received.seconds.clone());
+        let failed = received.failed.clone();
+        let seconds = received.seconds.clone();
         Load { count: sent.count.clone(), failed, seconds, ..Load::default() }
     };
     let shares_route = |node: &Node| {
@@ -110,7 +113,8 @@ fn passed_requests(system: &System<'_>, proxy: usize) -> Vec<(usize, Load)> {
     // A service further down the call chain can have the same request counts. It already has a caller, so
     // services without callers rank first, followed by those that share a route with the proxy.
     let fit = |(id, node): (usize, &Node)| {
-        let (mismatch, shares_route) = (mismatch(&own.requests, &node.requests)?, shares_route(node));
+        let mismatch = mismatch(&own.requests, &node.requests)?;
+        let shares_route = shares_route(node);
         (shares_route || !has_routes(node) || !has_routes(own)).then_some((
             id,
             (node.incoming.is_empty(), shares_route),

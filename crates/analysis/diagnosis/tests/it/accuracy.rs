@@ -49,7 +49,8 @@ fn describe(case: &Case, report: &Report) {
     }
     let seconds = |time_ms: i64| (time_ms - time_ns(0.0) / 1_000_000) / 1000;
     for it in &report.findings {
-        let (start, end) = (seconds(it.start_ms), it.end_ms.map(seconds));
+        let start = seconds(it.start_ms);
+        let end = it.end_ms.map(seconds);
         println!(
             "{:?} {:?} {:?} {:.1} from {start} until {end:?}: {}",
             it.section, it.service, it.kind, it.score, it.summary
@@ -76,7 +77,9 @@ fn check_incidents(shape: Shape, fixed: Range<u64>, percent: usize) {
     let seeds = seeds_or(fixed);
     let is_single = seeds.clone().count() == 1;
     let mut tallies = BTreeMap::<String, Tally>::new();
-    let (mut trivial, mut strong, mut overconfident) = (0, 0, Vec::new());
+    let mut trivial = 0;
+    let mut strong = 0;
+    let mut overconfident = Vec::new();
     for seed in seeds {
         let case = incident(seed, shape);
         let report = diagnose(&case.observations);
@@ -113,7 +116,8 @@ fn check_incidents(shape: Shape, fixed: Range<u64>, percent: usize) {
     );
     for (name, Tally { cases, among_three, played_down, with_extras, wrong_seeds, without_sign }) in &tallies
     {
-        let (right, shown) = (cases - wrong_seeds.len(), &wrong_seeds[..wrong_seeds.len().min(12)]);
+        let right = cases - wrong_seeds.len();
+        let shown = &wrong_seeds[..wrong_seeds.len().min(12)];
         println!(
             "{name:26} {without_sign:7} {cases:6} {right:6} {among_three:6} {played_down:12} {with_extras:12}  {shown:?}"
         );

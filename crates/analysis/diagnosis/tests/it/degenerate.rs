@@ -44,7 +44,8 @@ fn all_series(observations: &mut Observations) -> Vec<&mut Series> {
 
 fn spoil_numbers(observations: &mut Observations, random: &mut Random) {
     for series in all_series(observations) {
-        let (odd, share) = (random.pick(&ODD_NUMBERS), random.pick(&[0.0, 0.02, 0.5, 1.0]));
+        let odd = random.pick(&ODD_NUMBERS);
+        let share = random.pick(&[0.0, 0.02, 0.5, 1.0]);
         series.iter_mut().filter(|_| random.chance(share)).for_each(|value| *value = odd);
     }
 }
@@ -120,14 +121,17 @@ fn tangle(random: &mut Random) -> Observations {
         let seconds = [count[0] * 0.1, count[1] * 0.1 * random.pick(&[1.0, 2.2, 10.0])];
         [count, failed, seconds].map(jump)
     };
-    let (names, mut aggregates) = (["a", "b", "c"], Aggregates::default());
+    let names = ["a", "b", "c"];
+    let mut aggregates = Aggregates::default();
     for client in names {
         let [count, failed, seconds] = figures(random);
         let service = client.into();
         aggregates.requests.push(Requests { service, count, failed, seconds, ..Requests::default() });
         for server in names {
             let [count, failed, client_seconds] = figures(random);
-            let (client, server, server_seconds) = (client.into(), server.into(), client_seconds.clone());
+            let client = client.into();
+            let server = server.into();
+            let server_seconds = client_seconds.clone();
             let calls =
                 Calls { client, server, count, failed, client_seconds, server_seconds, ..Calls::default() };
             aggregates.calls.extend(random.chance(0.5).then_some(calls));

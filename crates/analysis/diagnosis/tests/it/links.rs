@@ -180,7 +180,8 @@ fn a_zone_is_named_if_all_its_hosts_are_slow() {
             .into_iter()
             .flat_map(|one| of_all.clone().map(move |host| (one, host)))
         {
-            let (first, ms) = (observations.spans.len(), if slow_hosts.contains(&host) { 2_000 } else { 20 });
+            let first = observations.spans.len();
+            let ms = if slow_hosts.contains(&host) { 2_000 } else { 20 };
             trace(&mut observations, service, |step, _| {
                 vec![("SELECT stock", if step < ONSET { 20 } else { ms })]
             });

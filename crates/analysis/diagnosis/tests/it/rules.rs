@@ -80,7 +80,8 @@ pub fn trace(
     calls: impl Fn(usize, usize) -> Vec<(&'static str, i64)>,
 ) {
     for (step, request) in (0..STEPS).flat_map(|step| (0..4).map(move |request| (step, request))) {
-        let (trace_id, calls) = (observations.spans.len() as u128, calls(step, request));
+        let trace_id = observations.spans.len() as u128;
+        let calls = calls(step, request);
         let mut add = |service: &str, name: &str, kind, [span_id, parent_id]: [u64; 2], ms: i64| {
             observations.spans.push(Span {
                 trace_id,
@@ -205,7 +206,8 @@ fn operations_are_compared_with_themselves_a_day_before() {
         let aggregates = Aggregates { requests: operations.map(one).into(), calls: Vec::new() };
         Observations { aggregates: Some(aggregates), ..nothing() }
     };
-    let (list, export) = (("list", 100.0, 0.0, 0.02), ("export", 2.0, 0.0, 3.0));
+    let list = ("list", 100.0, 0.0, 0.02);
+    let export = ("export", 2.0, 0.0, 3.0);
     let findings = |today| after(day([list, export]), day(today));
     assert!(findings([list, ("export", 100.0, 0.0, 3.0)]).is_empty(), "another mix");
     assert!(findings([list, ("import", 100.0, 9.0, 30.0)]).is_empty(), "a new operation");
@@ -312,7 +314,8 @@ fn a_crash_does_not_explain_the_silence_of_a_service_without_a_link() {
 
 #[test]
 fn the_evidence_of_a_second_outage_links_none_of_the_traces_of_the_first() {
-    let (first, second) = (STEPS - 40..STEPS - 16, STEPS - 10);
+    let first = STEPS - 40..STEPS - 16;
+    let second = STEPS - 10;
     let mut observations = nothing();
     trace(&mut observations, "web", |_, _| Vec::new());
     for span in &mut observations.spans {
@@ -396,7 +399,8 @@ fn a_sparse_sample_shows_rejections_of_a_minority_and_those_that_have_ended() {
 #[test]
 fn a_schema_in_the_service_graph_leads_to_its_server_also_on_the_day_before() {
     let graph = |onset| {
-        let (count, seconds) = (vec![40.0; STEPS], jump(0.8, onset, 360.0));
+        let count = vec![40.0; STEPS];
+        let seconds = jump(0.8, onset, 360.0);
         let served = |name| Requests { seconds: seconds.clone(), ..requests(name, count.clone()) };
         let calls = |name: &str| Calls {
             client: name.into(),

@@ -27,7 +27,8 @@ fn sampled(mut case: Case, is_tail: bool) -> Option<Case> {
 /// Requests and failures per second of all services, over the whole range. The last minutes alone have too few sampled traces.
 fn rates(report: &Report) -> [f64; 2] {
     let rates = report.services.iter().flat_map(|service| {
-        let (requests, shares) = (&service.requests_per_second.values, &service.failed_share.values);
+        let requests = &service.requests_per_second.values;
+        let shares = &service.failed_share.values;
         let points = requests.iter().zip(shares).filter(|(_, share)| share.is_finite());
         points.map(|(rate, share)| [*rate, rate * share].map(|value| value / requests.len() as f64))
     });
@@ -36,7 +37,10 @@ fn rates(report: &Report) -> [f64; 2] {
 
 #[test]
 fn tail_sampling_keeps_the_rates_and_most_causes() {
-    let (mut cases, mut right, mut true_sums, mut sums) = (0, 0, [0.0; 2], [0.0; 2]);
+    let mut cases = 0;
+    let mut right = 0;
+    let mut true_sums = [0.0; 2];
+    let mut sums = [0.0; 2];
     for seed in seeds_or(0..8) {
         let whole = incident(seed, Shape::Traces);
         let truth = rates(&diagnose(&whole.observations));
@@ -56,7 +60,8 @@ fn tail_sampling_keeps_the_rates_and_most_causes() {
 
 #[test]
 fn sampled_healthy_hours_are_calm() {
-    let (mut hours, mut alarms) = (0, Vec::new());
+    let mut hours = 0;
+    let mut alarms = Vec::new();
     for seed in seeds_or(0..6) {
         let Some(case) = sampled(healthy_hour(seed, Shape::Traces), seed.is_multiple_of(2)) else { continue };
         let findings = diagnose(&case.observations).findings.into_iter();

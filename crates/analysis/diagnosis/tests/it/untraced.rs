@@ -194,12 +194,14 @@ fn problems_that_begin_together_become_one_only_if_they_are_alike() {
 #[test]
 fn a_host_is_blamed_if_several_services_are_slow_only_there() {
     let cause = |slow: &[&str]| {
-        let (mut observations, mut requests) = (nothing(), Vec::new());
+        let mut observations = nothing();
+        let mut requests = Vec::new();
         for service in ["cart", "search", "users"] {
             let seconds = if slow.contains(&service) { 1.0 } else { 0.05 };
             for (node, seconds) in [("node-1", 0.05), ("node-2", seconds)] {
                 requests.push(serving(service, 0.0, seconds));
-                let (name, requests) = (format!("{service}-{node}").into(), requests.last().cloned());
+                let name = format!("{service}-{node}").into();
+                let requests = requests.last().cloned();
                 observations.instances.push(Instance {
                     service: service.into(),
                     name,
@@ -284,7 +286,8 @@ fn states_and_rare_events_are_incidents_if_they_are_new_and_last() {
 #[test]
 fn the_service_graph_is_followed_without_any_span() {
     let Requests { count, failed, seconds, .. } = serving("stock", 20.0, 0.05);
-    let (client_seconds, server_seconds) = (seconds.clone(), seconds);
+    let client_seconds = seconds.clone();
+    let server_seconds = seconds;
     let calls = Calls {
         client: "web".into(),
         server: "stock".into(),
@@ -375,15 +378,16 @@ fn a_host_whose_services_still_work_is_not_down() {
 #[test]
 fn the_first_failures_of_an_outage_are_not_called_usual() {
     let texts = |failed_long_before: f64| {
-        let (mut requests, mut locked) =
-            (serving("shop", 28.0, 0.05), error("shop", "the table is locked", None));
+        let mut requests = serving("shop", 28.0, 0.05);
+        let mut locked = error("shop", "the table is locked", None);
         for counts in [&mut requests.failed, &mut locked.count] {
             (counts[20], counts[ONSET - 1]) = (failed_long_before, 2.0);
         }
         let evidence = findings(&system(&["shop"], vec![requests], vec![locked])).remove(0).evidence;
         evidence.into_iter().map(|it| it.text).collect::<Vec<_>>().join(" ")
     };
-    let (new, known) = (texts(0.0), texts(2.0));
+    let new = texts(0.0);
+    let known = texts(2.0);
     assert!(new.contains("up from none") && new.contains("which is new"), "{new}");
     assert!(known.contains("up from 0.1") && known.contains("would be usual"), "{known}");
 }
@@ -402,7 +406,8 @@ fn failures_after_a_short_healthy_start_are_not_as_old_as_the_data() {
         let count = jump(0.0, ONSET - healthy_steps, 40.0);
         findings(&system(&[], vec![Requests { count, ..serving("shop", 28.0, 0.05) }], Vec::new())).remove(0)
     };
-    let (new, old) = (finding(5), finding(0));
+    let new = finding(5);
+    let old = finding(0);
     assert!(new.summary.ends_with("up from none."), "{}", new.summary);
     assert_eq!((new.start_ms, new.section), (ONSET as i64 * 15_000, Now));
     assert!(old.summary.ends_with("for as long as there is data."), "{}", old.summary);
@@ -411,13 +416,15 @@ fn failures_after_a_short_healthy_start_are_not_as_old_as_the_data() {
 #[test]
 fn a_problem_has_happened_twice_only_if_it_was_the_same() {
     let summary = |fails_twice: bool| {
-        let (mut requests, mut up) = (serving("shop", 28.0, 0.05), jump(1.0, ONSET, 0.0));
+        let mut requests = serving("shop", 28.0, 0.05);
+        let mut up = jump(1.0, ONSET, 0.0);
         requests.failed[ONSET - 13..ONSET - 4].fill(28.0 * f64::from(fails_twice));
         up[ONSET - 13..ONSET - 4].fill(0.0);
         let measures = vec![measure(MeasureKind::Up, "up", "shop", up)];
         findings(&Observations { measures, ..system(&[], vec![requests], Vec::new()) }).remove(0).summary
     };
-    let (once, twice) = (summary(false), summary(true));
+    let once = summary(false);
+    let twice = summary(true);
     assert!(once.contains("failed in") && once.contains("shop had problems 2 times"), "{once}");
     assert!(twice.contains("failed in") && twice.contains("it happened 2 times"), "{twice}");
 }

@@ -91,7 +91,8 @@ fn estimate(
     streams: &[StreamStats],
     limits: &Limits,
 ) -> (Vec<(Name, f64)>, BTreeSet<Name>) {
-    let (mut estimates, mut selectors) = (BTreeMap::<&str, f64>::new(), BTreeSet::new());
+    let mut estimates = BTreeMap::<&str, f64>::new();
+    let mut selectors = BTreeSet::new();
     for stats in streams {
         let labels = stats.stream.labels.as_ref();
         let service = scope.service_of(labels).unwrap_or_default();
@@ -112,7 +113,8 @@ fn instance_names(
     streams: &LineStreams,
     services: &BTreeSet<Name>,
 ) -> (BTreeMap<Name, BTreeSet<String>>, BTreeSet<String>) {
-    let (mut names, mut labels) = (BTreeMap::<Name, BTreeSet<String>>::new(), BTreeSet::new());
+    let mut names = BTreeMap::<Name, BTreeSet<String>>::new();
+    let mut labels = BTreeSet::new();
     for stream in streams.all.iter().map(|stats| stats.stream.labels.as_ref()) {
         let service = streams.scope.service_of(stream).and_then(|name| services.get(name));
         if let Some((service, (label, name))) = service.zip(instances::process_pair(stream)) {
@@ -134,14 +136,16 @@ async fn instance_volumes(
     if context.is_earlier {
         return Ok(Default::default());
     }
-    let (streams, services) = (streams.clone(), services.clone());
+    let streams = streams.clone();
+    let services = services.clone();
     let (mut names, labels) = context.reader.pool.run(move || instance_names(&streams, &services)).await?;
     let costs = names.iter().map(|(service, own)| (service.clone(), own.len() as f64));
     let (_, omitted) = affordable(costs.collect(), INSTANCES_MAX);
     note_services(context, "The instances of", &omitted, "are too many to compare. Choose a namespace");
     names.retain(|service, _| !omitted.contains(service));
     let of_service = |(service, own): (Name, BTreeSet<String>)| {
-        let (lines, errors) = (grid::zeros(context.grid), grid::zeros(context.grid));
+        let lines = grid::zeros(context.grid);
+        let errors = grid::zeros(context.grid);
         let volume = LogVolume { service: service.clone(), lines, errors };
         (service, own.into_iter().map(|name| (name, volume.clone())).collect())
     };
@@ -150,9 +154,11 @@ async fn instance_volumes(
 
 /// Returns `None` if no service has lines that may be read.
 pub async fn read(context: &Context<'_>, streams: &LineStreams) -> Result<Option<Counter>> {
-    let (grid, scope, own) = (context.grid, streams.scope.clone(), streams.clone());
-    let (range, limits) =
-        (Grid { step_ns: context.range.length_ns(), steps: 1, ..grid }, context.reader.limits.clone());
+    let grid = context.grid;
+    let scope = streams.scope.clone();
+    let own = streams.clone();
+    let range = Grid { step_ns: context.range.length_ns(), steps: 1, ..grid };
+    let limits = context.reader.limits.clone();
     let (estimates, blocked) =
         context.reader.pool.run(move || estimate(range, &own.scope, &own.all, &limits)).await?;
     note_services(context, "The logs of", &blocked, "were not read, because blocked_queries forbids it");

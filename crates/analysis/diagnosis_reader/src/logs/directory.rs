@@ -55,8 +55,9 @@ impl Directory {
         let logging = observations.logs.iter().map(|one| &one.service);
         let counted = observations.aggregates.iter().flat_map(|all| &all.requests).map(|one| &one.service);
         let mut directory = Self { services: logging.chain(counted).cloned().collect(), ..Self::default() };
-        let (scope, lines, spans) =
-            (inventory.scope.clone(), inventory.lines.clone(), inventory.spans.clone());
+        let scope = inventory.scope.clone();
+        let lines = inventory.lines.clone();
+        let spans = inventory.spans.clone();
         let job = move || {
             for stats in spans.iter().flat_map(|spans| spans.iter()) {
                 directory.services.extend(scope.service_of(stats.stream.labels.as_ref()).map(Name::from));
@@ -102,7 +103,8 @@ impl Directory {
     /// Adds the processes that appear only in metrics, and the nodes, zones and pod addresses from the
     /// Kubernetes metrics.
     fn add_series(&mut self, scope: &Scope, series: &[StreamStats]) {
-        let (mut pods, mut zones) = (HashMap::new(), HashMap::new());
+        let mut pods = HashMap::new();
+        let mut zones = HashMap::new();
         for labels in series.iter().map(|stats| stats.stream.labels.as_ref()) {
             match labels.get("__name__") {
                 Some(POD_METRIC) => pods.extend(first_value(labels, &POD).map(|pod| (pod, labels))),

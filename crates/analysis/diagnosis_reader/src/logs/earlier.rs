@@ -35,8 +35,8 @@ impl Demand {
     }
 
     async fn read(&self, context: &Context<'_>, earlier: &mut Observations) -> Result<RequestsByService> {
-        let (mut all, scope) =
-            (context.streams(Signal::Line, application_lines()?).await?, self.scope.clone());
+        let mut all = context.streams(Signal::Line, application_lines()?).await?;
+        let scope = self.scope.clone();
         let admit = move || {
             all.retain(|stats| scope.service_of(stats.stream.labels.as_ref()).is_some());
             LineStreams { scope, all: Arc::new(all) }

@@ -43,9 +43,13 @@ pub fn series(requests: &[SampledRequest<'_>], steps: usize) -> Requests {
     let zeros = || vec![0.0; steps];
     // Both arrays hold three series: all requests, failed requests and rejected requests.
     let [mut exact, mut sampled] = [(); 2].map(|()| [zeros(), zeros(), zeros()]);
-    let (mut timed, mut seconds, mut sample) = (zeros(), zeros(), None);
+    let mut timed = zeros();
+    let mut seconds = zeros();
+    let mut sample = None;
     for request in requests {
-        let (step, weight, lines) = (request.record.step, request.weight(), request.lines);
+        let step = request.record.step;
+        let weight = request.weight();
+        let lines = request.lines;
         // Errors and warnings are counted exactly by their level, and most of them have one outcome.
         let (sums, amount) = if request.level == Level::Info && lines.is_sampled() && !lines.has_only_failures
         {

@@ -87,7 +87,8 @@ impl Reads<'_> {
         has_others: &(dyn Fn(&Name) -> bool + Sync),
     ) -> Result<(Vec<MessageGroup>, Vec<Lines>)> {
         let reads = (0..LEVELS.len()).map(|position| Box::pin(self.level(position, has_others)));
-        let (mut groups, mut levels) = (Vec::new(), Vec::new());
+        let mut groups = Vec::new();
+        let mut levels = Vec::new();
         for read in futures_util::future::join_all(reads).await {
             let Some((own, lines)) = self.context.optional("Some log messages", read)? else { continue };
             groups.push((lines.level, own));
@@ -120,7 +121,8 @@ impl Reads<'_> {
             note_services(self.context, what, &omitted, reason);
         }
         let lines = Lines::new(self, LEVELS[position], Subject::Both)?;
-        let (stored, lines_max) = (self.stored(position, &chosen), self.share * LINES_MAX[position]);
+        let stored = self.stored(position, &chosen);
+        let lines_max = self.share * LINES_MAX[position];
         let lines = lines.read(self, stored, lines_max).await?;
         // An incomplete sample of info lines needs no note: a rare one causes no finding unless it is a crash, and crashes are
         // searched separately.
@@ -131,7 +133,8 @@ impl Reads<'_> {
     }
 
     async fn group(&self, mut lines: Lines, what: &str) -> Result<(Vec<MessageGroup>, Lines)> {
-        let (context, is_earlier) = (self.context, self.context.is_earlier);
+        let context = self.context;
+        let is_earlier = self.context.is_earlier;
         let job = move || {
             let grouped = messages::group(&lines, is_earlier);
             lines.keep_only_requests();
@@ -152,8 +155,8 @@ impl Reads<'_> {
         let texts = exceptions::CRASH_TEXTS.iter().chain(&SEVERE_TEXTS);
         let filter =
             LineFilter { negated: false, any: texts.map(|text| Needle::text(text.as_bytes())).collect() };
-        let (part, lines_max) =
-            ((self.context.range, Some(Predicate::Line(filter))), self.share * CRASH_LINES_MAX.1);
+        let part = (self.context.range, Some(Predicate::Line(filter)));
+        let lines_max = self.share * CRASH_LINES_MAX.1;
         let lines = Lines::new(self, Level::Info, Subject::Messages)?;
         let lines = lines.read_first(self, &chosen, part, lines_max).await?;
         let (mut groups, _) = self.group(lines, "The crashes of").await?;
@@ -178,7 +181,8 @@ impl Reads<'_> {
             let own = sample.services[name].requests.layouts.iter().filter_map(|one| one.sign_of_failure());
             own.for_each(|sign| signs.entry(sign).or_default().extend([name.clone()]));
         }
-        let (count, lines_max) = (signs.len(), self.share * REQUEST_LINES_MAX.1);
+        let count = signs.len();
+        let lines_max = self.share * REQUEST_LINES_MAX.1;
         for (sign, services) in signs.into_iter().take(FORMATS_MAX) {
             let any = vec![Needle::Regex(GoRegex::new(&sign.1)?.into())];
             let filter = match &sign.0 {

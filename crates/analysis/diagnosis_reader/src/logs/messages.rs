@@ -68,7 +68,8 @@ fn members(lines: &ServiceLines) -> Vec<Members<'_>> {
     variants.sort_by_key(|one| (Reverse(one.steps.len()), text(one), &one.meaning.filters));
     // A variant with `filters` is grouped by its fingerprint and level. The others are clustered by pattern,
     // with ordinary lines (index 0) kept apart from request lines (index 1).
-    let (mut errors, mut others) = (BTreeMap::new(), [Vec::new(), Vec::new()]);
+    let mut errors = BTreeMap::new();
+    let mut others = [Vec::new(), Vec::new()];
     for variant in variants {
         let Some(filters) = &variant.meaning.filters else {
             others[usize::from(variant.is_request)].push(variant);
@@ -94,7 +95,9 @@ fn members(lines: &ServiceLines) -> Vec<Members<'_>> {
 /// its lines, unless it is a crash.
 fn message(lines: &ServiceLines, members: &Members<'_>, lines_min: usize) -> Option<MessageGroup> {
     let mut count = vec![0.0; lines.stored.len()];
-    let (mut traces, mut writer, mut wordings) = (Examples::default(), Writer::default(), BTreeMap::new());
+    let mut traces = Examples::default();
+    let mut writer = Writer::default();
+    let mut wordings = BTreeMap::new();
     for variant in &members.variants {
         let text = &variant.meaning.message.text;
         // A wording is one pattern among the texts of an error. It holds an example text and its own counts.
@@ -110,7 +113,8 @@ fn message(lines: &ServiceLines, members: &Members<'_>, lines_min: usize) -> Opt
         traces.merge(&variant.traces);
         writer.merge(&variant.writer);
     }
-    let (is_crash, read) = (members.is_crash(), members.lines());
+    let is_crash = members.is_crash();
+    let read = members.lines();
     // If the weighted count does not exceed the lines read, none of the lines were scaled up from a sample.
     let is_reliable = is_crash || read >= lines_min || grid::total(&count) <= read as f64;
     let first = members.variants.first().filter(|_| is_reliable)?;
@@ -134,7 +138,8 @@ pub fn group(lines: &Lines, is_earlier: bool) -> Result<(Vec<MessageGroup>, BTre
     let condition = level_matcher(lines.level)?;
     let condition = format!("{DETECTED_LEVEL}{}{}", condition.op.text(), GoQuoted(&condition.value));
     let lines_min = if is_earlier { 0 } else { SAMPLED_LINES_MIN };
-    let (mut all, mut cut) = (Vec::new(), BTreeSet::new());
+    let mut all = Vec::new();
+    let mut cut = BTreeSet::new();
     let services = lines.services.iter().take_while(|_| !base::pool::is_cancelled());
     let services: Vec<_> = services.map(|(service, own)| (service, own, members(own))).collect();
     let share = fair_share(services.iter().map(|(.., groups)| groups.len() as f64).collect(), MESSAGES_MAX);
@@ -156,7 +161,8 @@ pub fn group(lines: &Lines, is_earlier: bool) -> Result<(Vec<MessageGroup>, BTre
 
 /// Merges messages that have the same error and level, but whose lines were stored with different levels.
 pub fn merge_equal(groups: Vec<MessageGroup>) -> Vec<MessageGroup> {
-    let (mut merged, mut positions) = (Vec::<MessageGroup>::new(), BTreeMap::new());
+    let mut merged = Vec::<MessageGroup>::new();
+    let mut positions = BTreeMap::new();
     for group in groups {
         let key = key(&group.message).map(|key| (key, group.message.level as u8));
         let position = key.map(|key| *positions.entry(key).or_insert(merged.len()));

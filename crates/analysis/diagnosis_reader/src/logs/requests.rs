@@ -160,7 +160,8 @@ impl Service<'_> {
     }
 
     fn requests(&self, requests: &[SampledRequest<'_>], operation: &str) -> Requests {
-        let (service, queries) = (self.name.clone(), self.queries(requests, operation));
+        let service = self.name.clone();
+        let queries = self.queries(requests, operation);
         Requests { service, operation: operation.into(), queries, ..estimate::series(requests, self.steps) }
     }
 

@@ -56,7 +56,9 @@ pub struct ServiceLines {
 impl ServiceLines {
     fn new(stored: Series, step_lines: Option<f64>) -> Self {
         let zeros = || vec![0.0; stored.len()];
-        let (seen, met, offered) = (zeros(), zeros(), stored.clone());
+        let seen = zeros();
+        let met = zeros();
+        let offered = stored.clone();
         Self { stored, seen, step_lines, offered, met, ..Self::default() }
     }
 
@@ -72,7 +74,8 @@ impl ServiceLines {
     /// Counts a line, and returns whether it is chosen. This is systematic sampling: the `wanted` lines are
     /// spread evenly over the offered ones, so 10 of 100 means every tenth line.
     fn choose(&mut self, step: usize, wanted: f64) -> bool {
-        let (met, offered) = (self.met[step], self.offered[step].max(1.0));
+        let met = self.met[step];
+        let offered = self.offered[step].max(1.0);
         self.met[step] += 1.0;
         // The offset differs between steps, so that the sample does not always miss the same lines of a
         // repeating sequence.
@@ -157,7 +160,8 @@ impl Lines {
             let step_lines = (grid::total(&stored) > share).then(|| fair_share(stored.clone(), share).ceil());
             self.services.insert(name, ServiceLines::new(stored, step_lines));
         }
-        let (complete, sampled) = (self.names(false), self.names(true));
+        let complete = self.names(false);
+        let sampled = self.names(true);
         if !complete.is_empty() {
             let mut selection = reads.streams.selection(reads.context, &complete, Some(self.level)).await?;
             selection.predicates.extend(self.filter.clone());
@@ -249,7 +253,8 @@ impl Sink for Lines {
         if service.selector.is_empty() {
             service.selector = selector(labels, &self.scope.services.filter(Signal::Line, name));
         }
-        let (mut bytes, instance) = (0, instances::process(labels));
+        let mut bytes = 0;
+        let instance = instances::process(labels);
         let is_traced =
             (self.level, self.subject) == (Level::Info, Subject::Both) && self.scope.traced.contains(name);
         let subject = if is_traced { Subject::Messages } else { self.subject };

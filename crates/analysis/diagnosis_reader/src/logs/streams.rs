@@ -31,7 +31,8 @@ impl LineStreams {
         services: &BTreeSet<Name>,
         level: Option<Level>,
     ) -> Result<Selection> {
-        let (Self { scope, all }, services) = (self.clone(), services.clone());
+        let Self { scope, all } = self.clone();
+        let services = services.clone();
         let narrow = move || {
             let is_chosen = |stats: &&StreamStats| {
                 scope.service_of(stats.stream.labels.as_ref()).is_some_and(|name| services.contains(name))
@@ -78,7 +79,8 @@ pub fn selector(labels: LabelsRef<'_>, filter: &PlaceFilter) -> String {
 /// Divides services into the cheapest ones, which cost at most `budget` together, and the others.
 pub fn affordable(mut costs: Vec<(Name, f64)>, mut budget: f64) -> (BTreeSet<Name>, BTreeSet<Name>) {
     costs.sort_by(|a, b| a.1.total_cmp(&b.1));
-    let (mut chosen, mut omitted) = (BTreeSet::new(), BTreeSet::new());
+    let mut chosen = BTreeSet::new();
+    let mut omitted = BTreeSet::new();
     for (service, cost) in costs {
         budget -= cost;
         if budget >= 0.0 { &mut chosen } else { &mut omitted }.insert(service);

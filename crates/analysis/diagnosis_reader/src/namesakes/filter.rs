@@ -65,7 +65,8 @@ impl PlaceFilter {
         let values_of = |name: &str| -> BTreeSet<String> {
             wanted.iter().map(|labels| labels.get(name).unwrap_or_default().to_owned()).collect()
         };
-        let (mut filter, mut remaining) = (Self::default(), others.to_vec());
+        let mut filter = Self::default();
+        let mut remaining = others.to_vec();
         while !remaining.is_empty() {
             let conditions = names.iter().map(|&name| {
                 let values = values_of(name);

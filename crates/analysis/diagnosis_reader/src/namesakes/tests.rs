@@ -56,16 +56,16 @@ fn names_and_filters_agree_with_the_directory_for_all_sets_of_three_streams() {
     for streams in triples.map(|triple| triple.map(|at| all[at].clone())) {
         let namesakes = namesakes(Signal::Line, &streams);
         for own in &streams {
-            let (owner, name) =
-                (namesakes.owner(&id(own).place).unwrap(), namesakes.display_name(&id(own).place));
+            let owner = namesakes.owner(&id(own).place).unwrap();
+            let name = namesakes.display_name(&id(own).place);
             let (wanted, others): (Vec<_>, Vec<_>) =
                 streams.iter().partition(|labels| namesakes.owner(&id(labels).place) == Some(owner));
             assert!(
                 others.iter().all(|labels| namesakes.display_name(&id(labels).place) != name),
                 "{streams:?}"
             );
-            let (one, several) =
-                (namesakes.filter(Signal::Line, owner), PlaceFilter::of_all(&wanted, &others));
+            let one = namesakes.filter(Signal::Line, owner);
+            let several = PlaceFilter::of_all(&wanted, &others);
             assert!(wanted.iter().any(|labels| passes(&one, labels)), "{streams:?}");
             assert!(!others.iter().any(|labels| passes(&one, labels)), "{streams:?}");
             for labels in &streams {

@@ -77,7 +77,8 @@ fn trend(recent: &Trend, whole: Trend, share: f64) -> Trend {
     if recent.values.is_empty() || whole.values.iter().any(|value| value.is_finite()) {
         return Trend { recent: recent.recent.or(whole.recent), ..whole };
     }
-    let (count, points) = (recent.values.len(), ((POINTS as f64 * share).round() as usize).clamp(1, POINTS));
+    let count = recent.values.len();
+    let points = ((POINTS as f64 * share).round() as usize).clamp(1, POINTS);
     let mean = |point: usize| {
         let own = &recent.values[point * count / points..((point + 1) * count).div_ceil(points)];
         let known = || own.iter().filter(|value| value.is_finite());

@@ -84,8 +84,9 @@ async fn read_meaning(
     } else {
         failure_conditions(&meaning.failed, &inventory.meanings)
     };
-    let (grid, scope, meaning) =
-        (context.grid, inventory.scope.clone(), meanings::Calls { failed, ..meaning.clone() });
+    let grid = context.grid;
+    let scope = inventory.scope.clone();
+    let meaning = meanings::Calls { failed, ..meaning.clone() };
     let calls = context.reader.pool.run(move || calls(grid, &scope, (&meaning, &stored), &metrics)).await?;
     context.hold(series_bytes(grid.steps, calls.len()))?;
     Ok(calls)

@@ -140,7 +140,9 @@ impl Tally {
     /// Creates the service, operation and instance entries for a counter series, and records their labels for
     /// queries.
     fn add_owner(&mut self, owner: &Owner, series: &Labels) {
-        let (own, series, steps) = (owner.labels.as_ref(), series.as_ref(), self.grid.steps);
+        let own = owner.labels.as_ref();
+        let series = series.as_ref();
+        let steps = self.grid.steps;
         let plain_name = service::name(own).unwrap_or_default();
         self.is_mixed |= self.scope.is_mixed(own, plain_name);
         let service = self.services.entry(owner.service.clone()).or_default();
@@ -178,7 +180,8 @@ impl Tally {
                 *free -= 1;
                 let [node, zone] =
                     [&NODE[..], &ZONE].map(|names| first_value(own, names).unwrap_or_default().into());
-                let (requests, service_name) = (Some(empty(Name::default())), owner.service.clone());
+                let requests = Some(empty(Name::default()));
+                let service_name = owner.service.clone();
                 let instance =
                     Instance { service: service_name, name: name.clone(), node, zone, requests, logs: None };
                 service.instances.insert(name, instance);
@@ -219,7 +222,8 @@ impl Tally {
     /// instance.
     pub fn finish(mut self, buckets: Option<&Metric>) -> (Vec<Requests>, Vec<Instance>) {
         let mut percentiles = buckets.map(|buckets| self.percentiles(buckets)).unwrap_or_default();
-        let (mut requests, mut instances) = (Vec::new(), Vec::new());
+        let mut requests = Vec::new();
+        let mut instances = Vec::new();
         for (name, mut service) in std::mem::take(&mut self.services) {
             let kept = if service.is_undivided { 0 } else { OPERATIONS_MAX };
             let p95 = percentiles.remove(&name);

@@ -103,7 +103,8 @@ pub struct CollectedSpans {
 
 impl Sink for Collector {
     fn add(&mut self, _tenant: usize, run: &Run) -> Result<()> {
-        let (scope, labels) = (&self.scope, &run.stream.labels);
+        let scope = &self.scope;
+        let labels = &run.stream.labels;
         let source = self.sources.entry(labels.clone()).or_insert_with(|| source(scope, labels.as_ref()));
         let Some(source) = source.clone() else { return Ok(()) };
         for row in run.rows.rows() {
@@ -172,7 +173,8 @@ fn name_databases(
     let names = scope.name_databases(databases.keys().cloned().collect(), &callers);
     let plain_names =
         HashMap::<_, _>::from_iter(databases.iter().map(|(database, key)| (key, names.name(database))));
-    let (mut known, mut conditions) = (HashMap::new(), BTreeMap::new());
+    let mut known = HashMap::new();
+    let mut conditions = BTreeMap::new();
     for span in spans {
         let Some((PeerKind::Database, key)) = &mut span.peer else { continue };
         let Some(plain) = plain_names.get(&*key) else { continue };
@@ -375,7 +377,8 @@ impl Collector {
                 _ => None,
             }))?;
         let level = if span.status == STATUS_ERROR { Level::Error } else { Level::Warning };
-        let (title, described) = (exception.innermost_title(), message_of_exception(&exception, level));
+        let title = exception.innermost_title();
+        let described = message_of_exception(&exception, level);
         let key = (source.service.clone(), described.fingerprint);
         let held_bytes = self.occurrences.held_bytes();
         let is_new = self.occurrences.add(&source.service, span, event.ts_ns, &exception);

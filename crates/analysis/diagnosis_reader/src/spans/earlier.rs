@@ -58,7 +58,8 @@ pub async fn read(
 async fn spans(context: &Context<'_>, inventory: &Inventory, streams: &Streams) -> Result<Vec<Span>> {
     let grid = context.grid;
     let rows = grid::rows(grid, &context.streams(Signal::Span, streams.matchers.clone()).await?);
-    let (mut first, mut end) = (0, grid.steps);
+    let mut first = 0;
+    let mut end = grid.steps;
     // Drops a step from whichever end keeps the middle of the range nearer to the time of day at which
     // today's grid ends. That time lies `LEAD_MINUTES` one-minute steps before the end of this grid.
     while grid::total(&rows[first..end]) > SCANNED_SPANS_MAX && end - first > 1 {

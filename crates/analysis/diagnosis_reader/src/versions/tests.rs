@@ -3,8 +3,8 @@ use base::unit::MINUTE_NS;
 
 /// Changes since minute 60 of a service whose versions ran between these minutes.
 fn changes(runs: &[(&str, i64, i64)]) -> Vec<(String, String, i64)> {
-    let (mut history, cart) =
-        (VersionHistory::default(), ServiceId { name: "cart".into(), ..ServiceId::default() });
+    let mut history = VersionHistory::default();
+    let cart = ServiceId { name: "cart".into(), ..ServiceId::default() };
     for (version, from, to) in runs {
         history.add(&cart, version, from * MINUTE_NS, to * MINUTE_NS);
     }

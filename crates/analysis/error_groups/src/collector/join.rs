@@ -71,7 +71,8 @@ impl Collector {
 
     /// Adds up the merged groups of each service. The target gives the result its id and texts, if it occurs in the range.
     fn apply_merges(&mut self, services: &Services) {
-        let (mut parts, mut groups) = (Vec::new(), BTreeMap::new());
+        let mut parts = Vec::new();
+        let mut groups = BTreeMap::new();
         for (key, group) in std::mem::take(&mut self.groups) {
             match self.merges.find(&group.aliases) {
                 Some((own, target)) => parts.push((key, group, own, target)),
@@ -104,7 +105,8 @@ impl Collector {
 
 /// Adds the merged group `part` to `group`, with its ids.
 fn absorb(group: &mut GroupStats, part: &GroupStats, services: &Services) {
-    let (signal, query) = (group.signal, group.query.clone());
+    let signal = group.signal;
+    let query = group.query.clone();
     group.merge(part);
     // The query must find the error whose title the group has.
     (group.signal, group.query) = (signal, query);

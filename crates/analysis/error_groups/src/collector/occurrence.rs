@@ -91,7 +91,8 @@ impl Collector {
     /// Takes the log line that reports the same error as `event`. `twins` are the groups of that error under
     /// other location labels that may belong to the same service.
     fn take_line(&mut self, event: &EventReport<'_>) -> Option<LoggedError> {
-        let (number, group) = (event.number, self.groups.get(&event.number)?);
+        let number = event.number;
+        let group = self.groups.get(&event.number)?;
         let is_similar = |other| self.groups.get(&other).is_some_and(|other| other.may_report(group));
         let twins = self.groups.range(id::related(number)).filter_map(|(key, other)| {
             (*key != number && other.error == group.error && other.may_share_service(group)).then_some(*key)

@@ -14,7 +14,10 @@ async fn stored(store: &MarkStore) -> Marks {
 
 #[tokio::test]
 async fn merged_groups_share_counts_history_state_and_alerts_until_they_are_separated() {
-    let (world, store, tenant, mut watch) = (World::new(), store(), Tenant::single(), Watch::default());
+    let world = World::new();
+    let store = store();
+    let tenant = Tenant::single();
+    let mut watch = Watch::default();
     for (minutes, line) in [(200, STACK), (40, STACK), (30, STACK), (5, "sold out")] {
         world.line("shop", ago(minutes), line, &[]).await;
     }
@@ -43,7 +46,9 @@ async fn merged_groups_share_counts_history_state_and_alerts_until_they_are_sepa
 
 #[tokio::test]
 async fn merges_form_bounded_sets_and_keep_their_stored_form() {
-    let (store, tenant, id) = (store(), Tenant::single(), crate::id::format_id);
+    let store = store();
+    let tenant = Tenant::single();
+    let id = crate::id::format_id;
     store.merge(&tenant, &id(0xbb), &[id(0xaa)]).await.unwrap();
     store.settle(&tenant, &Marks::new()).await.unwrap();
     let text = serde_json::to_string(&stored(&store).await).unwrap();

@@ -17,7 +17,8 @@ struct Installation {
 impl Installation {
     /// A server that was upgraded ten minutes ago, with the `lines` of so many minutes ago.
     async fn new(document: &'static str, lines: &[(i64, &str)]) -> Self {
-        let (world, documents) = (World::new(), Documents::in_memory(StateKind::Marks));
+        let world = World::new();
+        let documents = Documents::in_memory(StateKind::Marks);
         let content = |_| Ok(Edit::Replace(document.as_bytes().to_vec(), ()));
         documents.update(&format!("{}/errors", Tenant::single()), content).await.unwrap();
         for (minutes, line) in lines {
@@ -108,7 +109,8 @@ async fn joined_groups_take_the_state_of_a_part() {
 async fn new_errors_begin_an_alert_on_both_sides_of_the_upgrade() {
     let crash =
         |text| format!("INFO placed\npanic: {text}\n\ngoroutine 1 [running]:\nmain.main()\n\t/a.go:7 +0x4b");
-    let (early, late) = (crash("early"), crash("late"));
+    let early = crash("early");
+    let late = crash("late");
     let lines =
         [(90, "HTTP 401"), (12, "HTTP 503"), (12, &early), (12, "fresh"), (5, "HTTP 429"), (5, &late)];
     let mut alerts = Installation::new("{}", &lines).await.alerts().await;

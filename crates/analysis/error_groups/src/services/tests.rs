@@ -34,7 +34,8 @@ fn id_everywhere() -> String {
 
 #[tokio::test]
 async fn namesakes_have_their_own_groups_histories_and_queries() {
-    let (world, none) = (World::new(), Marks::new());
+    let world = World::new();
+    let none = Marks::new();
     world.line_of(PRODUCTION, ago(100), "another", "").await;
     for (labels, minutes) in [(STAGING, 100), (STAGING, 9), (STAGING, 8), (PRODUCTION, 5)] {
         world.line_of(labels, ago(minutes), STACK, &trace(minutes as u128)).await;
@@ -62,7 +63,8 @@ async fn namesakes_have_their_own_groups_histories_and_queries() {
 
 #[tokio::test]
 async fn signals_with_different_labels_are_one_group_until_that_is_ambiguous() {
-    let (world, none) = (World::new(), Marks::new());
+    let world = World::new();
+    let none = Marks::new();
     world.line_of(PRODUCTION, ago(30), STACK, &trace(1)).await;
     world.line_of(PRODUCTION, ago(29), STACK, "").await;
     for (minutes, trace) in [(30, 1), (29, 2), (10, 3)] {
@@ -103,12 +105,16 @@ async fn the_query_of_rows_without_a_place_excludes_those_with_one() {
 
 #[tokio::test]
 async fn a_mark_for_all_places_applies_until_one_place_is_marked() {
-    let (world, tenant, bucket) = (World::new(), Tenant::single(), bucket::Bucket::memory());
+    let world = World::new();
+    let tenant = Tenant::single();
+    let bucket = bucket::Bucket::memory();
     for labels in [PRODUCTION, STAGING] {
         world.line_of(labels, ago(5), STACK, "").await;
     }
     let groups = world.groups(&last_hour(), &Marks::new()).await;
-    let (production, staging, everywhere) = (&groups[0].id, &groups[1].id, &id_everywhere());
+    let production = &groups[0].id;
+    let staging = &groups[1].id;
+    let everywhere = &id_everywhere();
     let steps = [
         (everywhere, Some(MarkState::Ignored), [State::Ignored, State::Ignored], 1),
         (staging, Some(MarkState::Resolved), [State::Ignored, State::Resolved], 2),
@@ -179,7 +185,8 @@ async fn a_flood_in_staging_hides_no_news_of_production() {
 
 #[tokio::test]
 async fn a_display_name_selects_one_of_the_namesakes() {
-    let (world, none) = (World::new(), Marks::new());
+    let world = World::new();
+    let none = Marks::new();
     let literal: &[_] = &[("service_name", "api (old)")];
     for (labels, minutes) in [(STAGING, 9), (STAGING, 8), (PRODUCTION, 5), (literal, 4)] {
         world.line_of(labels, ago(minutes), STACK, "").await;

@@ -32,7 +32,8 @@ impl Slices<'_> {
         let service = if name == UNKNOWN_SERVICE { &self.request.service } else { name };
         let step_ns = group.histogram.step_ms * MS_NS;
         let starts_ns: Vec<i64> = group.histogram.occupied_steps().map(|(ms, _)| ms * MS_NS).collect();
-        let (mut examples, mut is_late) = (Examples::default(), false);
+        let mut examples = Examples::default();
+        let mut is_late = false;
         let mut end_ns = self.range.end_ns.min(group.last.ts_ns.saturating_add(1));
         for start_ns in starts_ns.into_iter().rev() {
             if examples.is_full() || is_late {

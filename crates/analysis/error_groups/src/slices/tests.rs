@@ -31,7 +31,8 @@ struct WatchedSpans(Arc<dyn Select>, Arc<Storage>);
 impl Select for WatchedSpans {
     fn select(&self, selection: Selection) -> RunStream {
         self.1.reads.lock().push(selection.range);
-        let (delay, runs) = (*self.1.delay.lock(), self.0.select(selection));
+        let delay = *self.1.delay.lock();
+        let runs = self.0.select(selection);
         let delayed = async move {
             tokio::time::sleep(delay).await;
             runs
@@ -70,10 +71,12 @@ fn comparable(groups: Vec<Group>) -> Vec<Value> {
 impl Company {
     /// Five days with a gigabyte in each hour, and with errors around the ends of the hours.
     async fn new(cache_bytes: u64) -> Self {
-        let (world, storage) = (World::new(), Arc::<Storage>::default());
+        let world = World::new();
+        let storage = Arc::<Storage>::default();
         let memory = ByteBudget::new("test", cache_bytes);
         let cache = Arc::new(SummaryCache::new(Box::new(storage.clone()), memory.clone()));
-        let (mut cached, own) = (world.reader.clone(), storage.clone());
+        let mut cached = world.reader.clone();
+        let own = storage.clone();
         cached.stores.traces = Arc::new(WatchedSpans(cached.stores.traces.clone(), storage.clone()));
         let is_complete = Arc::new(move || !own.lacks_data.load(Relaxed));
         cached.cache = Some(CacheAccess { cache, view: "all".into(), is_complete });
@@ -101,8 +104,10 @@ impl Company {
     /// An error within half a second of `ts_ns`. Its line and its event may lie on different sides of it.
     async fn add_error(&mut self, ts_ns: i64) {
         let [line_ns, event_ns] = [0; 2].map(|_| ts_ns + (self.below(900) - 450) * MS_NS);
-        let (id, version) = (ts_ns as u128, ((NOW_NS - ts_ns) / DAY_NS).to_string());
-        let (user, trace_id) = (format!("user{}", self.below(20)), trace(id));
+        let id = ts_ns as u128;
+        let version = ((NOW_NS - ts_ns) / DAY_NS).to_string();
+        let user = format!("user{}", self.below(20));
+        let trace_id = trace(id);
         let metadata = [("trace_id", &*trace_id), ("service_version", &*version), ("user_id", &*user)];
         let (service, line, has_event) = match self.below(5) {
             0 => ("shop", STACK, true),
@@ -131,7 +136,8 @@ impl Company {
 
 #[tokio::test]
 async fn slices_give_the_answer_of_one_read_and_are_read_once() {
-    let (company, none) = (Company::new(u64::MAX).await, Marks::new());
+    let company = Company::new(u64::MAX).await;
+    let none = Marks::new();
     for (hours, first_reads) in [(12, 13), (48, 38), (96, 50)] {
         assert_eq!(company.compare(&last(hours), &none).await, first_reads);
         assert_eq!(company.compare(&last(hours), &none).await, 2, "only the ends of the range are read");
@@ -153,7 +159,8 @@ async fn slices_give_the_answer_of_one_read_and_are_read_once() {
 
 #[tokio::test]
 async fn cached_slices_serve_merges_and_former_ids() {
-    let (company, mut marks) = (Company::new(u64::MAX).await, Marks::new());
+    let company = Company::new(u64::MAX).await;
+    let mut marks = Marks::new();
     let request = Request { service: "mail".into(), ..last(12) };
     let groups = company.cached.list(&request, &marks).await.unwrap().errors;
     let [target, member] = [0, 1].map(|at| crate::id::parse_id(&groups[at].id).unwrap());
@@ -166,7 +173,8 @@ async fn cached_slices_serve_merges_and_former_ids() {
 
 #[tokio::test]
 async fn cached_slices_stay_right_when_a_namesake_appears() {
-    let (company, none) = (Company::new(u64::MAX).await, Marks::new());
+    let company = Company::new(u64::MAX).await;
+    let none = Marks::new();
     company.compare(&last(12), &none).await;
     let labels = [("service_name", "shop"), ("env", "test")];
     company.world.line_of(&labels, NOW_NS - 40 * MINUTE_NS, STACK, "").await;
@@ -185,7 +193,8 @@ async fn cached_slices_stay_right_when_a_namesake_appears() {
 
 #[tokio::test]
 async fn histograms_have_each_occurrence_in_its_step() {
-    let (company, none) = (Company::new(u64::MAX).await, Marks::new());
+    let company = Company::new(u64::MAX).await;
+    let none = Marks::new();
     for hours in [12, 96] {
         let request = Request { search: "mailbox".into(), ..last(hours) };
         let histogram = company.cached.list(&request, &none).await.unwrap().errors.remove(0).histogram;
@@ -204,7 +213,9 @@ async fn histograms_have_each_occurrence_in_its_step() {
 
 #[tokio::test]
 async fn only_complete_slices_of_the_same_revision_and_view_are_reused() {
-    let (mut company, none, request) = (Company::new(u64::MAX).await, Marks::new(), last(96));
+    let mut company = Company::new(u64::MAX).await;
+    let none = Marks::new();
+    let request = last(96);
     company.storage.lacks_data.store(true, Relaxed);
     company.compare(&request, &none).await;
     company.storage.lacks_data.store(false, Relaxed);
@@ -232,7 +243,8 @@ async fn only_complete_slices_of_the_same_revision_and_view_are_reused() {
 
 #[tokio::test]
 async fn a_full_cache_drops_entries() {
-    let (company, none) = (Company::new(100_000).await, Marks::new());
+    let company = Company::new(100_000).await;
+    let none = Marks::new();
     company.compare(&last(96), &none).await;
     assert!((50_000..=100_000).contains(&company.memory.used_bytes()));
     assert!(company.compare(&last(96), &none).await > 2);
@@ -240,9 +252,12 @@ async fn a_full_cache_drops_entries() {
 
 #[tokio::test(start_paused = true)]
 async fn each_request_gets_further_and_says_how_far() {
-    let (company, none, request) = (Company::new(u64::MAX).await, Marks::new(), last(96));
+    let company = Company::new(u64::MAX).await;
+    let none = Marks::new();
+    let request = last(96);
     *company.storage.delay.lock() = Duration::from_secs(1);
-    let (mut reached_ms, mut requests) = (i64::MAX, 0);
+    let mut reached_ms = i64::MAX;
+    let mut requests = 0;
     loop {
         let list = company.cached.list(&request, &none).await.unwrap();
         let Some(since_ms) = list.covered_since_ms else { break };
@@ -297,7 +312,8 @@ async fn many_users_are_estimated_and_a_scan_over_its_limit_is_named() {
 
 #[tokio::test]
 async fn an_exception_at_the_end_of_a_long_span_keeps_its_examples() {
-    let (company, none) = (Company::new(u64::MAX).await, Marks::new());
+    let company = Company::new(u64::MAX).await;
+    let none = Marks::new();
     let start_ns = NOW_NS - 5 * HOUR_NS + MINUTE_NS;
     company
         .world
@@ -338,9 +354,11 @@ async fn the_event_of_a_long_span_and_its_line_in_a_later_slice_count_once() {
     let count = async |reader: &Reader| -> u64 {
         reader.list(&last(12), &Marks::new()).await.unwrap().errors.iter().map(|one| one.count).sum()
     };
-    let (border_ns, mut expected) = (NOW_NS - 6 * HOUR_NS, count(&company.cached).await);
+    let border_ns = NOW_NS - 6 * HOUR_NS;
+    let mut expected = count(&company.cached).await;
     for (id, seconds, line) in [(1, 30, "failed: no stock"), (2, 300, STACK), (3, 9000, "failed: no stock")] {
-        let (start_ns, event_ns) = (border_ns - 10 * MINUTE_NS, border_ns + seconds * SECOND_NS);
+        let start_ns = border_ns - 10 * MINUTE_NS;
+        let event_ns = border_ns + seconds * SECOND_NS;
         company.world.event_in_span((start_ns, event_ns), id, "exception.stacktrace", STACK).await;
         company.depend_on(start_ns, start_ns);
         expected += 1;

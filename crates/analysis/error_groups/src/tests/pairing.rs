@@ -63,7 +63,8 @@ async fn exceptions_of_one_span_count_once_for_each_message() {
 
 #[tokio::test]
 async fn an_exception_that_passes_through_nested_spans_counts_once() {
-    let (inner, outer) = (span(3, 2, "take", 2000..5000), span(1, 0, "order", 0..9000));
+    let inner = span(3, 2, "take", 2000..5000);
+    let outer = span(1, 0, "order", 0..9000);
     let wrapped = [failed(inner, "no stock"), failed(outer, "the order failed")];
     assert_eq!(count_of(wrapped).await, 1, "the span between them has recorded nothing");
     let level = |at: i64| failed(span(1 + at as u64, at as u64, "walk", at * 10..9000 - at * 10), "no stock");
@@ -87,7 +88,8 @@ async fn a_line_belongs_to_its_own_exception_and_not_to_the_cause() {
             world
                 .append_span(&SHOP, &with_exception(client, "ECONNREFUSED", "connect ECONNREFUSED", cause))
                 .await;
-            let (server, stack) = (span(1, 0, "GET /", 1000..6000), format!("{kind}: {message}{frames}"));
+            let server = span(1, 0, "GET /", 1000..6000);
+            let stack = format!("{kind}: {message}{frames}");
             world.append_span(&SHOP, &with_exception(server, kind, message, &stack)).await;
             let mut counts = world.counts(&last_hour()).await;
             counts.sort();
@@ -144,7 +146,8 @@ async fn a_traceback_that_grows_from_span_to_span_counts_in_the_group_of_the_lon
         let frames = String::from_iter(files.iter().map(|file| frame(file)));
         format!("Traceback (most recent call last):\n{frames}StoreError: full")
     };
-    let (short, long) = (traceback(&["site-packages/a.py"]), traceback(&["app.py", "site-packages/a.py"]));
+    let short = traceback(&["site-packages/a.py"]);
+    let long = traceback(&["app.py", "site-packages/a.py"]);
     for (line_trace, inner_start_us) in
         [None, Some(""), Some(&*trace(1))].into_iter().flat_map(|one| [(one, 0), (one, 2000)])
     {

@@ -7,7 +7,8 @@ pub fn parse(text: &str) -> Option<(Language, Vec<Cause>)> {
     if !text.contains(".go:") && !text.starts_with("panic: ") {
         return None;
     }
-    let (mut cause, mut previous) = (header(text), "");
+    let mut cause = header(text);
+    let mut previous = "";
     for line in text.lines() {
         // Only the first goroutine has failed.
         if !cause.frames.is_empty() && (line.starts_with("goroutine ") || line.starts_with("created by ")) {

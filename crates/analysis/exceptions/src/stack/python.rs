@@ -14,7 +14,8 @@ const CONTEXT: &str = "During handling of the above exception";
 
 pub fn parse(text: &str) -> Option<(Language, Vec<Cause>)> {
     let text = &text[text.find(START)?..];
-    let (mut chain, mut frames) = (Vec::<Cause>::new(), VecDeque::<Frame>::new());
+    let mut chain = Vec::<Cause>::new();
+    let mut frames = VecDeque::<Frame>::new();
     let mut frame_indent = 0;
     // The exception groups whose first member is being read. A group comes after that member in the chain, because it wraps the member.
     let mut groups = Vec::new();

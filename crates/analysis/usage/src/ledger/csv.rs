@@ -45,7 +45,8 @@ pub fn csv<'a>(
 }
 
 fn lines(totals: &MonthTotals, start_ns: i64, prefix: &str, columns: usize) -> String {
-    let (unnamed, mut sums) = (vec![String::new(); columns], BTreeMap::<&[String], Volume>::new());
+    let unnamed = vec![String::new(); columns];
+    let mut sums = BTreeMap::<&[String], Volume>::new();
     for (group, volume) in &totals.groups {
         sums.entry(&group.names[..columns]).or_default().add(*volume);
     }
@@ -65,7 +66,8 @@ fn lines(totals: &MonthTotals, start_ns: i64, prefix: &str, columns: usize) -> S
 /// Quotes a text, with an apostrophe wherever a spreadsheet could see the start of a formula. That includes the places after a
 /// semicolon, because in many locales a spreadsheet splits there and then ignores the quotes.
 fn cell(text: &str) -> String {
-    let (mut cell, mut is_start) = (String::from('"'), true);
+    let mut cell = String::from('"');
+    let mut is_start = true;
     for c in text.chars().map(|c| if c.is_control() { ' ' } else { c }) {
         if is_start && "=+-@＝＋－＠".contains(c) {
             cell.push('\'');

@@ -36,7 +36,8 @@ impl Group {
         if !self.names[2].is_empty() {
             labels.set(METRIC_LABEL, &self.names[2]);
         }
-        let (labels, values) = (labels.build(), &erasure.values);
+        let labels = labels.build();
+        let values = &erasure.values;
         values.covers_labels(labels.as_ref())
             || (values.filters_apply_to(labels.as_ref())
                 && self.names.iter().any(|name| name != DELETED && values.covers_text(name)))
@@ -210,7 +211,8 @@ impl DayTotals {
                 .map(|by| self.attribution.name(by, labels).to_owned()),
             labels: Labels::from_pairs(labels.iter().filter(|(name, _)| self.label_names.contains(*name))),
         };
-        let (group_bytes, volume) = (group.held_bytes(), self.groups.entry(group).or_default());
+        let group_bytes = group.held_bytes();
+        let volume = self.groups.entry(group).or_default();
         if self.fingerprints.insert(stats.stream.fingerprint) {
             self.lease.grow(if volume.series == 0 { group_bytes } else { 16 })?;
             volume.series += 1;

@@ -19,7 +19,8 @@ impl ReadLog {
         scope: &[&str],
     ) -> Result<Self> {
         let names = |by, label: &str| attribution.labels(by).iter().any(|name| name == label);
-        let (is_by_metric, mut log) = (by == Dimension::Metric, Self::default());
+        let is_by_metric = by == Dimension::Metric;
+        let mut log = Self::default();
         for (selector, reads) in self.selectors.iter().filter(|(one, _)| one.signal == signal) {
             let reads =
                 Reads { query_ms: None, dashboard_ms: reads.dashboard_ms.filter(|_| is_by_metric), ..*reads };

@@ -70,7 +70,8 @@ impl ReadLog {
         streams: impl Iterator<Item = &'a Labels>,
         lease: &mut Lease,
     ) -> Result<Reads> {
-        let (mut specific, mut found) = (Self::default(), GroupReads::default());
+        let mut specific = Self::default();
+        let mut found = GroupReads::default();
         for (selector, reads) in self.selectors.iter().filter(|(one, _)| one.signal == signal) {
             base::pool::check_cancelled()?;
             if Selector::names_streams(&compile(&selector.matchers)?) {
@@ -92,7 +93,8 @@ impl ReadLog {
         lease: &mut Lease,
     ) -> Result<()> {
         let bytes_before = lease.bytes();
-        let (index, all) = (self.index(signal, streams, lease)?, Vec::from_iter(0..streams.len()));
+        let index = self.index(signal, streams, lease)?;
+        let all = Vec::from_iter(0..streams.len());
         let index_bytes = lease.bytes() - bytes_before;
         let mut policies = HashMap::new();
         for (number, (selector, reads)) in

@@ -36,7 +36,8 @@ fn random_log(random: &mut Random, reads: i64) -> ReadLog {
 
 fn of_groups(log: &ReadLog, streams: &[Labels]) -> Vec<Reads> {
     let streams: Vec<_> = streams.iter().cloned().zip((0..GROUPS).cycle()).collect();
-    let (mut found, mut lease) = (GroupReads::default(), ByteBudget::unbounded("test").lease(0).unwrap());
+    let mut found = GroupReads::default();
+    let mut lease = ByteBudget::unbounded("test").lease(0).unwrap();
     for batch in streams.chunks(streams.len().div_ceil(3).max(1)) {
         log.match_streams(Signal::Sample, batch, &mut found, &mut lease).unwrap();
     }
@@ -46,7 +47,8 @@ fn of_groups(log: &ReadLog, streams: &[Labels]) -> Vec<Reads> {
 #[test]
 fn the_index_finds_what_a_comparison_of_all_pairs_finds() {
     for mut random in (0..30).map(Random) {
-        let (streams, log) = (random_streams(&mut random), random_log(&mut random, 40));
+        let streams = random_streams(&mut random);
+        let log = random_log(&mut random, 40);
         let mut expected = [Reads::default(); GROUPS];
         for (selector, reads) in log.selectors.iter().filter(|(one, _)| one.signal == Signal::Sample) {
             let mut matchers = compile(&selector.matchers).unwrap();
@@ -68,8 +70,10 @@ fn trimming_hides_no_read_of_the_period_that_the_log_claims() {
     let mut forgetting = 0;
     for seed in 0..30 {
         let mut random = Random(seed);
-        let (streams, mut log) = (random_streams(&mut random), random_log(&mut random, 60));
-        let (before, bytes_max) = (of_groups(&log, &streams), log.held_bytes * (seed as usize + 1) / 31);
+        let streams = random_streams(&mut random);
+        let mut log = random_log(&mut random, 60);
+        let before = of_groups(&log, &streams);
+        let bytes_max = log.held_bytes * (seed as usize + 1) / 31;
         log.trim(bytes_max);
         assert!(log.held_bytes <= bytes_max && log.widened_until_ms.is_some());
         assert_eq!(log.held_bytes, log.selectors.keys().map(Selector::held_bytes).sum::<usize>());

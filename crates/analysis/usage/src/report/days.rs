@@ -12,9 +12,12 @@ use tokio::time::Instant;
 
 /// Adds the streams of `range` to `tally`, in about half of `query_timeout`.
 pub async fn read(mut tally: Tally, range: TimeRange, warnings: &mut Vec<String>) -> Result<Tally> {
-    let (source, began) = (tally.source.clone(), Instant::now());
+    let source = tally.source.clone();
+    let began = Instant::now();
     let days = (range.length_ns() + DAY_NS - 1) / DAY_NS;
-    let (mut done, mut read, mut slice_ns) = (0, 0, DAY_NS);
+    let mut done = 0;
+    let mut read = 0;
+    let mut slice_ns = DAY_NS;
     while done < days {
         let end_ns = range.end_ns - done * DAY_NS;
         let day = TimeRange::new((end_ns - DAY_NS).max(range.start_ns), end_ns);

@@ -38,7 +38,8 @@ struct Weight {
 
 /// Returns one row for each pattern of the first `SERVICES_MAX` of `services`.
 pub async fn split(tally: &Arc<Tally>, services: Vec<Row>, warnings: &mut Vec<String>) -> Result<Vec<Row>> {
-    let (source, request) = (&tally.source, &tally.request);
+    let source = &tally.source;
+    let request = &tally.request;
     warnings.push(format!(
         "Patterns are estimated from up to {} lines of each service, and show the last reads of that service.",
         SAMPLE_SIZE.lines
@@ -53,7 +54,8 @@ pub async fn split(tally: &Arc<Tally>, services: Vec<Row>, warnings: &mut Vec<St
     let all = Selection::new(source.tenant.clone(), source.signal, range, source.memory.clone());
     let mut rows = Vec::new();
     for service in services.into_iter().take(SERVICES_MAX) {
-        let (shared, group) = (tally.clone(), service.group);
+        let shared = tally.clone();
+        let group = service.group;
         let selectors = source.pool.run(move || shared.selectors(group)).await?;
         if selectors.len() > SELECTORS_MAX {
             warnings.push(format!(
@@ -116,7 +118,8 @@ fn apportion(service: &Row, steps: &[Volume], lines: &[Line<'_>]) -> Vec<Row> {
         let Row { group, last_read, is_unread, .. } = *service;
         let mut row =
             Row { name, service: Some(service.name.clone()), group, last_read, is_unread, ..Row::default() };
-        let (own, mut remainders) = (sums(&members), [0.0; 2]);
+        let own = sums(&members);
+        let mut remainders = [0.0; 2];
         for (step, volume) in steps.iter().enumerate() {
             // A run's volume is spread evenly over its time, so a slice can have volume but no sampled line.
             // It then uses the shares of the whole sample.

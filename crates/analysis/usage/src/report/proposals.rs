@@ -60,7 +60,8 @@ pub struct Proposals {
 /// Adds queries and proposals to the rows that have a name. A row with a `service` is a log pattern of that
 /// service, and its name is the pattern.
 pub fn add(tally: &Tally, rows: &mut [Row]) {
-    let (source, signal) = (&tally.source, tally.source.signal);
+    let source = &tally.source;
+    let signal = tally.source.signal;
     let rules = retention_rules(source);
     let is_masked = |text: &str| !source.policy.hidden().is_empty() && text.contains(hidden_fields::MASK);
     let mut texts = HashMap::new();
@@ -166,8 +167,8 @@ fn without_failures(signal: Signal, selector: &str) -> String {
 /// that report a failure are kept.
 fn ingest_rule(signal: Signal, row: &Row, selector: &str) -> Value {
     let drops = !signal.has_events() || row.service.is_some();
-    let (action, subject) =
-        (if drops { "drop" } else { "sample" }, row.service.as_ref().unwrap_or(&row.name));
+    let action = if drops { "drop" } else { "sample" };
+    let subject = row.service.as_ref().unwrap_or(&row.name);
     let subject = subject.replace(|c: char| !c.is_ascii_alphanumeric() && c != '_', "-");
     let name =
         format!("{action}-{subject:.48}-{:06x}", model::stream::fingerprint(selector.as_bytes()) >> 40);

@@ -140,7 +140,8 @@ impl Tally {
         }
         let series = self.series.entry(stats.stream.fingerprint).or_default();
         series.day = self.day;
-        let (group, starts_ns) = (&mut self.groups[position], &self.step_starts_ns);
+        let group = &mut self.groups[position];
+        let starts_ns = &self.step_starts_ns;
         let step_of = |time_ns: i64| starts_ns[1..2 * STEPS].partition_point(|start_ns| *start_ns <= time_ns);
         // Samples are evenly spread in time, so only logs and spans make the count uncertain. A run can
         // appear in several slices, and its uncertainty is added only in the slice that holds its last moment
@@ -154,8 +155,8 @@ impl Tally {
         }
         // A day that represents several is added once for each of them, shifted back by whole days.
         for shift_ns in (0..self.day_weight).map(|days| days * DAY_NS) {
-            let (start_ns, end_ns) =
-                ((slice.start_ns - shift_ns).max(self.range.start_ns), slice.end_ns - shift_ns);
+            let start_ns = (slice.start_ns - shift_ns).max(self.range.start_ns);
+            let end_ns = slice.end_ns - shift_ns;
             let shifted = |run: &RunStats| {
                 let [min_ns, max_ns] = [run.min_ns, run.max_ns].map(|ns| ns.saturating_sub(shift_ns));
                 RunStats { min_ns, max_ns, ..*run }

@@ -45,7 +45,8 @@ impl Fixture {
 
     /// Team, service and bytes of the services in March.
     async fn march(&self, selectors: &[&str]) -> Vec<String> {
-        let (node, month) = (self.node(true), Month::parse("2025-03").unwrap());
+        let node = self.node(true);
+        let month = Month::parse("2025-03").unwrap();
         let text =
             ledger::csv(Some(node.ledger()), vec![self.source(selectors)], &month, Dimension::Service).await;
         let cells = |line: &str| Vec::from_iter(line.split(',').skip(2).take(3)).join(" ").replace('"', "");
@@ -55,7 +56,8 @@ impl Fixture {
 
 #[tokio::test]
 async fn repeated_reads_of_rules_are_saved_daily_and_at_the_end() {
-    let (fixture, tenant) = (Fixture::new(), Tenant::single());
+    let fixture = Fixture::new();
+    let tenant = Tenant::single();
     let node = fixture.node(true);
     let count = async |node: &UsageService| {
         node.reads(&tenant).await.unwrap().unwrap().selectors.values().map(|reads| reads.count).sum::<u64>()
@@ -81,7 +83,8 @@ async fn repeated_reads_of_rules_are_saved_daily_and_at_the_end() {
 async fn days_without_rows_are_saved_with_the_next_rows_or_the_month() {
     let fixture = Fixture::new();
     let node = fixture.count_march().await;
-    let (mut writes, mut days) = (fixture.writes().await, Vec::new());
+    let mut writes = fixture.writes().await;
+    let mut days = Vec::new();
     fixture.push(&[("team", "a")], &[(MARCH_NS + 40 * DAY_NS, "ab".into())]).await;
     for day in 34..70 {
         fixture.clock.advance(DAY_NS);
@@ -96,7 +99,8 @@ async fn days_without_rows_are_saved_with_the_next_rows_or_the_month() {
 
 #[tokio::test]
 async fn deleted_selectors_are_widened_or_shorten_the_period_on_all_nodes() {
-    let (fixture, tenant) = (Fixture::new(), Tenant::single());
+    let fixture = Fixture::new();
+    let tenant = Tenant::single();
     let nodes = [fixture.node(true), fixture.node(true)];
     record(&nodes[0], Reader::Query, &[["app", "a"], ["user", "secret"]]);
     nodes[0].save_reads(false).await;
@@ -137,7 +141,8 @@ async fn months_hide_deleted_names_and_then_lose_them() {
 
 #[tokio::test]
 async fn a_removed_tenant_has_empty_documents_and_gets_nothing_back() {
-    let (mut fixture, tenant) = (Fixture::new(), Tenant::single());
+    let mut fixture = Fixture::new();
+    let tenant = Tenant::single();
     let node = fixture.count_march().await;
     record(&node, Reader::Query, &[["app", "secret"]]);
     node.save_reads(false).await;

@@ -24,7 +24,8 @@ pub fn samples(origin: i64, moment: Moment) -> Vec<Sample> {
         add("kube_node_status_allocatable", &[("resource", "memory"), ("unit", "byte")], 4096.0 * MIB);
     }
     for (at, service) in SERVICES.into_iter().enumerate() {
-        let (pod, node) = (moment.pod(service), node_of(service));
+        let pod = moment.pod(service);
+        let node = node_of(service);
         add_state(&mut samples, &pod, node, moment);
         let mut random = Random(moment.second as u64 ^ ((at as u64) << 40));
         let usual_bytes = (140 + 25 * at as i64 + random.in_range(0..6)) as f64 * MIB;
@@ -46,7 +47,8 @@ pub fn node_of(service: &str) -> &'static str {
 }
 
 fn add_state(samples: &mut Vec<Sample>, pod: &Pod, node: &str, moment: Moment) {
-    let (service, ready) = (pod.service, f64::from(u8::from(!moment.is_down(pod.service))));
+    let service = pod.service;
+    let ready = f64::from(u8::from(!moment.is_down(pod.service)));
     let mut add = |name, more: &[(&'static str, &str)], value| {
         samples.push(state(name, &[&[("namespace", "shop")], more].concat(), value));
     };
@@ -55,7 +57,8 @@ fn add_state(samples: &mut Vec<Sample>, pod: &Pod, node: &str, moment: Moment) {
     let owner = [("replicaset", &*pod.replica_set), ("owner_kind", "Deployment"), ("owner_name", service)];
     add("kube_replicaset_owner", &owner, 1.0);
 
-    let (name, container) = (("pod", pod.name.as_str()), ("container", service));
+    let name = ("pod", pod.name.as_str());
+    let container = ("container", service);
     add("kube_pod_info", &[name, ("node", node)], 1.0);
     add("kube_pod_owner", &[name, ("owner_kind", "ReplicaSet"), ("owner_name", &pod.replica_set)], 1.0);
     add("kube_pod_status_phase", &[name, ("phase", "Running")], 1.0);

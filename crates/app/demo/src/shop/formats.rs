@@ -32,7 +32,8 @@ impl LineAt {
     /// nginx's error about a file that does not exist.
     pub fn nginx_missing_file(self, client: i64, path: &str) -> String {
         // nginx numbers its connections, and the shop gets one every 400 ms.
-        let (time, connection) = (self.time("%Y/%m/%d %H:%M:%S"), self.0 / MS_NS / 400 % 1_000_000);
+        let time = self.time("%Y/%m/%d %H:%M:%S");
+        let connection = self.0 / MS_NS / 400 % 1_000_000;
         format!(
             "{time} [error] 812#812: *{connection} open() \"/var/www/shop{path}\" failed (2: No such file or directory), \
              client: 203.0.113.{client}, server: shop.example, request: \"GET {path} HTTP/1.1\", host: \"shop.example\""
@@ -44,8 +45,10 @@ impl LineAt {
         let (level, message) =
             if page.error.is_some() { (50, "request errored") } else { (30, "request completed") };
         let (method, url) = page.name.split_once(' ').unwrap_or_default();
-        let (time, took_ms) = (self.0 / MS_NS, (self.0 - page.start_ns) / MS_NS);
-        let (pod, status) = (page.moment.pod(page.service).name, page.status_code.unwrap_or_default());
+        let time = self.0 / MS_NS;
+        let took_ms = (self.0 - page.start_ns) / MS_NS;
+        let pod = page.moment.pod(page.service).name;
+        let status = page.status_code.unwrap_or_default();
         let ShopSpan { trace_id, span_id, .. } = page;
         format!(
             "{{\"level\":{level},\"time\":{time},\"pid\":1,\"hostname\":\"{pod}\",\
@@ -68,7 +71,8 @@ impl LineAt {
 
     /// Spring Boot's console, which gives the ids of trace and span without their names.
     pub fn spring_boot(self, span: &ShopSpan, level: &str, message: &str) -> String {
-        let (time, thread) = (self.time("%Y-%m-%dT%H:%M:%S%.3fZ"), span.start_ns % 9 + 1);
+        let time = self.time("%Y-%m-%dT%H:%M:%S%.3fZ");
+        let thread = span.start_ns % 9 + 1;
         let ShopSpan { service, trace_id, span_id, .. } = span;
         let logger = "org.shop.stock.StockController";
         format!(

@@ -49,7 +49,8 @@ impl<'a> Request<'a> {
             _ => request.browse(),
         };
         request.log("frontend", Output::Stdout, request.now().pino(&page));
-        let (name, status) = (page.name, page.status_code.unwrap_or_default());
+        let name = page.name;
+        let status = page.status_code.unwrap_or_default();
         request.end(page);
         request.leave_proxy(name, status);
     }
@@ -57,7 +58,8 @@ impl<'a> Request<'a> {
     /// Adds the lines of nginx, which has neither spans nor metrics.
     fn leave_proxy(&mut self, request: &str, status: u16) {
         self.now_ns += NETWORK_NS;
-        let (client, bytes) = (self.random.in_range(2..250), self.random.in_range(300..9000));
+        let client = self.random.in_range(2..250);
+        let bytes = self.random.in_range(300..9000);
         let access_log = Output::File(NGINX_ACCESS_LOG);
         self.log("nginx", access_log, self.now().nginx_access(client, request, status, bytes));
         if self.is_unlucky() {
@@ -170,7 +172,8 @@ impl<'a> Request<'a> {
         let queue = vec![("messaging.destination.name", "orders"), ("messaging.system", "kafka")];
         let mut send = self.begin("checkout", "send orders", SpanKind::Producer, &parent.span_id);
         send.attributes.clone_from(&queue);
-        let (send_id, order) = (send.span_id.clone(), self.order);
+        let send_id = send.span_id.clone();
+        let order = self.order;
         self.work(1..3);
         self.end(send);
         let sent_ns = self.now_ns;

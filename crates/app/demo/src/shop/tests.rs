@@ -5,7 +5,8 @@ const ORIGIN: i64 = 1_766_214_600;
 
 /// Rows and metrics of an hour.
 fn hour(start: i64) -> (Activity, Vec<Sample>) {
-    let (mut shop, mut activity) = (Shop::new(ORIGIN), Activity::default());
+    let mut shop = Shop::new(ORIGIN);
+    let mut activity = Activity::default();
     (start..start + 3600).for_each(|second| shop.run_second(second, &mut activity));
     (activity, shop.samples())
 }

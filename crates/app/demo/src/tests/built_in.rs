@@ -21,7 +21,8 @@ impl AlertSink for Nobody {
 
 /// The environment of a server that gets only `signal`.
 fn with_only(environment: &Environment, signal: Signal) -> Environment {
-    let (mut stores, empty) = (environment.engines.stores().clone(), Arc::new(MemoryStore::new()));
+    let mut stores = environment.engines.stores().clone();
+    let empty = Arc::new(MemoryStore::new());
     for other in Signal::ALL.into_iter().filter(|other| *other != signal) {
         stores[other] = empty.clone();
     }
@@ -46,8 +47,8 @@ impl World {
     /// The values of `label` in the result of `query`.
     async fn values(&self, query: &str, label: &str) -> BTreeSet<String> {
         let scope = Scope { tenants: vec![Tenant::single()], window_ns: MINUTE_NS };
-        let (Environment { engines, clock, .. }, query) =
-            (&self.environment, Expression::parse(query, Ambiguous::PromQl).unwrap());
+        let Environment { engines, clock, .. } = &self.environment;
+        let query = Expression::parse(query, Ambiguous::PromQl).unwrap();
         let samples = with_stopped_timers(engines.instant(&scope, &query, clock.now_ns())).await.unwrap();
         samples.iter().filter_map(|sample| sample.labels.get(label)).map(str::to_owned).collect()
     }

@@ -12,7 +12,8 @@ fn body(streams: &[(&str, &[i64])]) -> Vec<u8> {
 
 #[test]
 fn pushes_are_halved_between_streams_and_then_between_lines() {
-    let (a, b) = (("a", &[1, 2, 3][..]), ("b", &[4][..]));
+    let a = ("a", &[1, 2, 3][..]);
+    let b = ("b", &[4][..]);
     assert_eq!(halves(&body(&[a, b])), Some([body(&[a]), body(&[b])]));
     assert_eq!(halves(&body(&[a])), Some([body(&[("a", &[1])]), body(&[("a", &[2, 3])])]));
     assert_eq!(halves(&body(&[b])), None);

@@ -74,7 +74,8 @@ impl Reader {
     }
 
     fn fetch(&self, chunk: &PlannedChunk) -> JoinHandle<Result<Bytes>> {
-        let (bucket, name) = (self.buckets[usize::from(chunk.stored.bucket)].clone(), chunk.name());
+        let bucket = self.buckets[usize::from(chunk.stored.bucket)].clone();
+        let name = chunk.name();
         let bytes = u64::from(chunk.stored.bytes);
         base::task::spawn_job("import_chunk", async move {
             // A ranged read fetches a local file in one step, whereas reading the whole file takes many small steps.

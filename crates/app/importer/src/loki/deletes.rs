@@ -60,7 +60,8 @@ fn has_retention(context: &Context, options: &LokiOptions) -> bool {
 impl<'a> DeleteRequests<'a> {
     /// Reads Loki's per-tenant overrides if its retention must be applied. The requests are read later.
     pub fn new(context: &'a Context, options: &'a LokiOptions) -> Result<Self> {
-        let (file, mut overrides) = (&context.location.file, Value::Null);
+        let file = &context.location.file;
+        let mut overrides = Value::Null;
         let paths = file["runtime_config"]["file"]
             .as_str()
             .or(file["limits_config"]["per_tenant_override_config"].as_str());

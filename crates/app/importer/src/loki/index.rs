@@ -69,7 +69,8 @@ async fn read_folder(
     bucket: &ReadOnlyBucket,
     folder: &str,
 ) -> Result<BTreeSet<String>> {
-    let (context, mut changed) = (inventory.context, BTreeSet::new());
+    let context = inventory.context;
+    let mut changed = BTreeSet::new();
     let days = context.range.start / DAY_NS..=context.range.end / DAY_NS;
     let mut pages = bucket.scan(folder, None).try_chunks(1000);
     while let Some(page) = pages.next().await {

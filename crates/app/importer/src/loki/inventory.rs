@@ -76,7 +76,8 @@ impl<'a> Inventory<'a> {
 
     /// Notes `fact` about a chunk, if the chunk touches the time range.
     pub fn add(&mut self, tenant: &str, chunk: ChunkRef, fact: Fact) -> Result<()> {
-        let (times, range) = (times_ns(chunk), &self.context.range);
+        let times = times_ns(chunk);
+        let range = &self.context.range;
         if *times.end() < range.start || *times.start() >= range.end {
             return Ok(());
         }
@@ -154,7 +155,9 @@ impl Fact {
     }
 
     pub fn decode(word: u64) -> Self {
-        let (size, first, second) = ((word >> 32) as u32, word & 4 != 0, word & 2 != 0);
+        let size = (word >> 32) as u32;
+        let first = word & 4 != 0;
+        let second = word & 2 != 0;
         if word & 1 == 0 {
             return Self::Indexed(IndexedChunk { kilobytes: size, is_internal: first, is_expired: second });
         }

@@ -132,7 +132,8 @@ impl JobPlanner {
             return Ok(None);
         }
         let id = chunks.iter().fold(0u64, |id, chunk| work_id(&[&id.to_le_bytes(), &chunk.id.to_le_bytes()]));
-        let (state, is_job_done) = (&self.state, self.state.contains(id));
+        let state = &self.state;
+        let is_job_done = self.state.contains(id);
         chunks.retain(|chunk| {
             // A chunk that is marked as an exception is done only if it was imported with the current delete
             // requests. Any other chunk is done if its job is.
@@ -160,7 +161,9 @@ impl JobPlanner {
     /// `JOB_WEIGHT`. After a chosen chunk, the job ends before the next chunk that does not overlap its
     /// predecessor. Among overlapping chunks, it ends only by a rarer choice or at `JOB_WEIGHT_MAX`.
     fn next_chunks(&mut self) -> Result<Vec<PlannedChunk>> {
-        let (mut chunks, mut weight, mut is_due) = (Vec::<PlannedChunk>::new(), 0, false);
+        let mut chunks = Vec::<PlannedChunk>::new();
+        let mut weight = 0;
+        let mut is_due = false;
         while let Some(chunk) = self.next_planned()? {
             // Overlapping chunks of one stream may be replicas. They stay in one job where possible, so that
             // their duplicate lines need not be sent.
@@ -194,7 +197,8 @@ impl JobPlanner {
     fn admit(&mut self, known: &KnownChunk) -> Option<PlannedChunk> {
         let KnownChunk { tenant_key, chunk, indexed, stored } = *known;
         let (position, tenant) = self.tenants.get(&tenant_key)?.clone();
-        let (target, times) = (&tenant.target, times_ns(chunk));
+        let target = &tenant.target;
+        let times = times_ns(chunk);
         let is_expired = indexed.map_or(*times.end() < target.oldest_ns, |entry| entry.is_expired);
         match indexed {
             Some(entry) if entry.is_internal => {
@@ -238,8 +242,8 @@ impl JobPlanner {
             return None;
         }
         // The id uses only the times within the range, so that a later run with a wider range imports the rest of the chunk.
-        let (first_ns, last_ns) =
-            (self.range.start.max(*times.start()), (self.range.end - 1).min(*times.end()));
+        let first_ns = self.range.start.max(*times.start());
+        let last_ns = (self.range.end - 1).min(*times.end());
         let words = [tenant_key, chunk.fingerprint, first_ns as u64, last_ns as u64, chunk.checksum.into()];
         let id = work_id(&[target.name.as_bytes(), words.map(u64::to_le_bytes).as_flattened()]);
         Some(PlannedChunk { tenant, chunk, stored, is_indexed: indexed.is_some(), id, position, amount })

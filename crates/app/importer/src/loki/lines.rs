@@ -59,7 +59,8 @@ impl LineSender {
         object: &[u8],
         output: &mut Output,
     ) -> Result<Outcome> {
-        let (tenant, times) = (&planned.tenant, times_ns(planned.chunk));
+        let tenant = &planned.tenant;
+        let times = times_ns(planned.chunk);
         let chunk = match Chunk::open(object, planned.chunk.checksum) {
             Ok(chunk) if chunk.tenant == tenant.target.source => chunk,
             Ok(chunk) => return Ok(Outcome::Failed(format!("belongs to the tenant {:?}", chunk.tenant))),
@@ -82,7 +83,9 @@ impl LineSender {
             .filter(|next| next.has_stream_of(planned))
             .map_or(i64::MAX, |next| *times_ns(next.chunk).start());
         let seed = xxh3_64_with_seed(labels.bytes(), super::inventory::tenant_key(&chunk.tenant));
-        let (mut duplicates, mut deleted, push_bytes) = (0, 0, output.push_bytes());
+        let mut duplicates = 0;
+        let mut deleted = 0;
+        let push_bytes = output.push_bytes();
         let damage = decoder.read(&chunk, &mut |entry| {
             if !range.contains(&entry.time_ns) {
                 return Ok(());

@@ -15,7 +15,8 @@ const LISTINGS_MAX: usize = 32;
 const PAGE_OBJECTS: usize = 5000;
 
 pub async fn read_all(inventory: &mut Inventory<'_>) -> Result<()> {
-    let (context, mut count) = (inventory.context, 0);
+    let context = inventory.context;
+    let mut count = 0;
     let index_prefixes = index::prefixes(context, inventory.options);
     let is_read =
         |name: &str| index_prefixes.iter().any(|prefix| std::path::Path::new(name).starts_with(prefix));

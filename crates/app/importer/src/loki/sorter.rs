@@ -103,7 +103,8 @@ impl Merge {
     /// Moves the next record of `run`, if there is one, to the heap. Refills the run's buffer from the file
     /// when it is empty.
     fn advance(&mut self, run: usize) -> Result<()> {
-        let (buffer, range) = (&mut self.buffers[run], &mut self.runs.ranges[run]);
+        let buffer = &mut self.buffers[run];
+        let range = &mut self.runs.ranges[run];
         if buffer.is_empty() {
             let mut bytes =
                 vec![0; (range.end - range.start).min((BLOCK_RECORDS * RECORD_BYTES) as u64) as usize];

@@ -47,7 +47,8 @@ async fn a_divided_listing_agrees_with_a_single_one() {
     }
     let bucket = ReadOnlyBucket::from(bucket);
     for (prefix, page_objects) in [("", 1), ("", 7), ("", 1000), ("a", 3)] {
-        let (mut lister, mut objects) = (Lister::new(&bucket, &[prefix], page_objects), Vec::new());
+        let mut lister = Lister::new(&bucket, &[prefix], page_objects);
+        let mut objects = Vec::new();
         while let Some(page) = lister.next_page().await.unwrap() {
             objects.extend(page);
         }

@@ -131,7 +131,8 @@ fn decode_format(data: &[u8]) -> Result<(u8, Encoding, usize)> {
 fn section(data: &[u8], number: usize) -> Option<(&[u8], usize)> {
     let mut pair = data.get(data.len().checked_sub(16 * number)?..)?;
     let mut next = || usize::try_from(take_u64(&mut pair)?).ok();
-    let (length, offset) = (next()?, next()?);
+    let length = next()?;
+    let offset = next()?;
     Some((verified(data, offset, length)?, offset + length + CHECKSUM_BYTES))
 }
 
@@ -156,8 +157,9 @@ fn locate_blocks<'a>(
     let table = &mut table;
     let locate = |_| {
         let lines = varint::take(table)?.try_into().ok()?;
-        let (_first_ns, _last_ns, stated_offset) =
-            (take_signed(table)?, take_signed(table)?, take_size(table)?);
+        let _first_ns = take_signed(table)?;
+        let _last_ns = take_signed(table)?;
+        let stated_offset = take_size(table)?;
         if version >= 3 {
             let _uncompressed_bytes = varint::take(table)?;
         }

@@ -36,7 +36,8 @@ pub struct DeleteRequest {
 /// Fails if any part of the file is damaged or exceeds a limit.
 pub fn read_delete_requests(object: &[u8]) -> Result<Vec<DeleteRequest>> {
     check_size(object)?;
-    let (mut file, mut buffer) = (object, Vec::new());
+    let mut file = object;
+    let mut buffer = Vec::new();
     if object.starts_with(&GZIP_START) {
         Decompressor::default().decompress(Encoding::Gzip, object, MAX_DELETE_FILE_BYTES, &mut buffer)?;
         file = &buffer;

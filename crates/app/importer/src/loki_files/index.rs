@@ -74,13 +74,16 @@ fn read_series(
         return Err(Error::corrupt(format!("the index has format {version}, and only 2 to 4 are supported")));
     }
     input.skip_to(symbols_start)?;
-    let (length, mut bytes) = (u32::from_be_bytes(input.read_array()?), Vec::new());
+    let length = u32::from_be_bytes(input.read_array()?);
+    let mut bytes = Vec::new();
     input.read_section("symbol table", length.into(), MAX_SYMBOL_BYTES, &mut bytes)?;
     let count = take_u32(&mut &bytes[..]).unwrap_or(0);
     let symbols = Symbols::decode(bytes, 4, count as usize)?;
 
     input.skip_to(series_start)?;
-    let (mut bytes, mut labels, mut chunks) = (Vec::new(), Vec::new(), Vec::new());
+    let mut bytes = Vec::new();
+    let mut labels = Vec::new();
+    let mut chunks = Vec::new();
     loop {
         let start = input.position.next_multiple_of(SERIES_ALIGNMENT);
         if start >= series_end {
@@ -125,8 +128,8 @@ fn decode_chunks(input: &mut &[u8], version: u8, fingerprint: u64, out: &mut Vec
     for _ in 0..count {
         let from_ms = through_ms.checked_add(take_signed(input)?)?;
         through_ms = from_ms.checked_add_unsigned(varint::take(input)?)?;
-        let (kilobytes, lines) =
-            (varint::take(input)?.try_into().ok()?, varint::take(input)?.try_into().ok()?);
+        let kilobytes = varint::take(input)?.try_into().ok()?;
+        let lines = varint::take(input)?.try_into().ok()?;
         let chunk = ChunkRef { fingerprint, from_ms, through_ms, checksum: take_u32(input)? };
         if version >= 4 {
             let _ingestion_day = varint::take(input)?;

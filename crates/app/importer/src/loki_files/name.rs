@@ -120,7 +120,9 @@ fn parse_chunk(name: &str, base64: bool) -> Option<(String, ChunkRef, Layout)> {
 /// - Any other `.gz` file in a table belongs to boltdb-shipper.
 fn parse_index(name: &str) -> Option<Object> {
     let mut parts = name.rsplit('/');
-    let (file, parent, grandparent) = (parts.next()?, parts.next()?, parts.next());
+    let file = parts.next()?;
+    let parent = parts.next()?;
+    let grandparent = parts.next();
     let stem = file.strip_suffix(".gz").unwrap_or(file);
     if parent == "delete_requests" && matches!(stem, "delete_requests" | "delete_requests.sqlite") {
         return Some(Object::DeleteRequests);

@@ -117,7 +117,8 @@ impl<'a> Database<'a> {
 
     /// Joins the part of a row that is in its cell with those in overflow pages.
     fn payload(&mut self, mut cell: &[u8]) -> Option<Vec<u8>> {
-        let (length, _row_id) = (usize::try_from(take_varint(&mut cell)?).ok()?, take_varint(&mut cell)?);
+        let length = usize::try_from(take_varint(&mut cell)?).ok()?;
+        let _row_id = take_varint(&mut cell)?;
         self.bytes_left = self.bytes_left.checked_sub(length)?;
         // These are the file format's formulas for how much of a row is stored in the cell itself.
         let max_local = self.usable_bytes - 35;

@@ -41,7 +41,8 @@ impl Symbols {
     }
 
     fn from_lossy(bytes: &[u8], ends: &[u32]) -> Self {
-        let (mut symbols, mut start) = (Self::default(), 0);
+        let mut symbols = Self::default();
+        let mut start = 0;
         for end in ends.iter().map(|end| *end as usize) {
             symbols.push(&String::from_utf8_lossy(&bytes[start..end]));
             start = end;

@@ -43,10 +43,12 @@ fn chunks(files: &Files) -> BTreeMap<(String, ChunkRef), Chunk<'_>> {
 fn chunks_hold_every_line_that_loki_returns() {
     let mut decoder = Decoder::default();
     for files in ARCHIVES.map(unpack) {
-        let (chunks, mut rows) = (chunks(&files), HashSet::new());
+        let chunks = chunks(&files);
+        let mut rows = HashSet::new();
         assert!(chunks.values().any(|chunk| chunk.labels.get("__stream_shard__").is_some()));
         for ((_, name), chunk) in &chunks {
-            let (stream, mut lines) = (stream_labels(&chunk.labels).unwrap(), 0);
+            let stream = stream_labels(&chunk.labels).unwrap();
+            let mut lines = 0;
             let damage = decoder.read(chunk, &mut |entry| {
                 assert!((name.from_ms..=name.through_ms).contains(&(entry.time_ns / 1_000_000)));
                 let labels = Labels::from_pairs(stream.iter().chain(entry.metadata.iter().copied()));
@@ -72,7 +74,9 @@ fn chunks_hold_every_line_that_loki_returns() {
 #[test]
 fn indexes_list_all_chunks_but_those_that_deletes_replaced() {
     for files in ARCHIVES[..2].iter().copied().map(unpack) {
-        let (chunks, mut listed, mut owners) = (chunks(&files), BTreeSet::new(), BTreeSet::new());
+        let chunks = chunks(&files);
+        let mut listed = BTreeSet::new();
+        let mut owners = BTreeSet::new();
         for (object, bytes) in objects(&files) {
             let Object::Index { tenant, .. } = object else { continue };
             let mut check = |series: Series<'_>| {

@@ -74,7 +74,9 @@ pub(crate) fn chunk_data(entries: &[Entry<'_>], format: Format, offset_error: u6
     let Format { version, block_bytes, .. } = format;
     let encoding = if version == 1 { Encoding::Gzip } else { format.encoding };
     let mut symbols = SymbolWriter::default();
-    let (mut blocks, mut block, mut first) = (Vec::new(), Vec::new(), 0);
+    let mut blocks = Vec::new();
+    let mut block = Vec::new();
+    let mut first = 0;
     for (end, entry) in (1..).zip(entries) {
         put(&mut block, zigzag(entry.time_ns));
         put_bytes(&mut block, entry.line);
@@ -89,7 +91,8 @@ pub(crate) fn chunk_data(entries: &[Entry<'_>], format: Format, offset_error: u6
     }
     let mut data = [&DATA_START[..], &[version]].concat();
     data.extend((version > 1).then_some(encoding as u8));
-    let (mut trailer, mut table) = (Vec::new(), Vec::new());
+    let mut trailer = Vec::new();
+    let mut table = Vec::new();
     if version >= 4 {
         let mut section = Vec::new();
         put(&mut section, symbols.positions.len() as u64);
@@ -119,7 +122,8 @@ pub(crate) fn chunk_data(entries: &[Entry<'_>], format: Format, offset_error: u6
 
 /// Encodes an index of format 2, 3 or 4, compressed with gzip.
 pub fn index(version: u8, series: &[Series<'_>]) -> Result<Vec<u8>> {
-    let (mut symbols, mut records) = (SymbolWriter::default(), Vec::new());
+    let mut symbols = SymbolWriter::default();
+    let mut records = Vec::new();
     for series in series {
         let mut record =
             series.chunks.first().map_or(0, |entry| entry.chunk.fingerprint).to_be_bytes().to_vec();

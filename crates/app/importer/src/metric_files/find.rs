@@ -90,7 +90,8 @@ pub fn find(path: &Path) -> Result<Vec<Source>> {
     if !metadata.is_dir() {
         return Ok(vec![Source { path: path.to_owned(), kind: kind_of_file(path)?, bytes: metadata.len() }]);
     }
-    let (mut blocks, mut logs) = (Vec::new(), Vec::new());
+    let mut blocks = Vec::new();
+    let mut logs = Vec::new();
     search(path, 0, &mut blocks, &mut logs)?;
     check_single_tenant(path, &blocks)?;
     blocks

@@ -134,12 +134,15 @@ fn expected_with_start_times() -> Vec<SeriesPart> {
     // These interval changes lie on both sides of every boundary between two encodings.
     let changes =
         [0, 0, 0, 0, 1, -1, 4095, -4096, 4096, -4097, 0, 0, 0, 524_287, -524_288, 524_288, -524_289];
-    let (mut parts, stale) = (Vec::new(), f64::from_bits(STALE_BITS));
+    let mut parts = Vec::new();
+    let stale = f64::from_bits(STALE_BITS);
     for name in ["floats", "fractions", "integers"] {
         for start in 0..5 {
             let labels = Labels::from_pairs([("__name__", name), ("start", start.to_string().as_str())]);
             let mut part = SeriesPart { labels, floats: Vec::new(), histograms: Vec::new() };
-            let (mut ts_ms, mut interval_ms, is_integer) = (START_MS, 15_000, name == "integers");
+            let mut ts_ms = START_MS;
+            let mut interval_ms = 15_000;
+            let is_integer = name == "integers";
             for at in 0..140 {
                 interval_ms += changes[at % changes.len()];
                 ts_ms += interval_ms;

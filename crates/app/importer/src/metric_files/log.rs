@@ -69,7 +69,8 @@ impl SeriesIndex {
 pub fn read(directory: &Path, from_ms: i64, visit: &mut Visit<'_>) -> Result<()> {
     let is_late = model::path_pattern::file_name(directory) == LATE;
     let main = if is_late { directory.with_file_name(MAIN) } else { directory.to_owned() };
-    let (mut index, mut buffer) = (SeriesIndex::read(&main)?, SeriesBuffer::default());
+    let mut index = SeriesIndex::read(&main)?;
+    let mut buffer = SeriesBuffer::default();
     let segments = segments(directory)?;
     for path in &segments {
         segment::read(path, &mut |bytes| {

@@ -34,7 +34,8 @@ pub fn read(path: &Path, visit: &mut Visit<'_>) -> Result<()> {
         LineReader { path, reader, bytes_max: LINE_BYTES_MAX, remedy: "write a sample on each line" };
     let mut decoder = Decoder::new(dialect);
     let mut collector = Collector::default();
-    let (mut line, mut position) = (Vec::new(), 0);
+    let mut line = Vec::new();
+    let mut position = 0;
     loop {
         let length = lines.next(&mut line)?;
         if length == 0 {

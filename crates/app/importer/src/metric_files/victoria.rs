@@ -73,7 +73,8 @@ fn sized_part(reader: &mut impl Read) -> Result<Option<Vec<u8>>> {
 /// the metric name.
 fn labels(name: &[u8]) -> Result<Labels> {
     let texts = name.split(|byte| *byte == 1).map(|text| {
-        let (mut bytes, mut rest) = (Vec::new(), text.iter());
+        let mut bytes = Vec::new();
+        let mut rest = text.iter();
         while let Some(byte) = rest.next() {
             bytes.push(match byte {
                 0 => match rest.next() {
@@ -107,8 +108,10 @@ fn samples_in_form(block: &[u8], is_new: bool) -> Result<Vec<(i64, f64)>> {
     let first_ms = reader.signed_varint()?;
     let last_ms = if is_new { reader.signed_varint()? } else { i64::MAX };
     let first_value = reader.signed_varint()?;
-    let (count, scale) = (reader.varint()?, reader.signed_varint()? as i32);
-    let (times_kind, values_kind) = (reader.byte()?, reader.byte()?);
+    let count = reader.varint()?;
+    let scale = reader.signed_varint()? as i32;
+    let times_kind = reader.byte()?;
+    let values_kind = reader.byte()?;
     let precision = if is_new { reader.byte()? } else { 64 };
     if !(1..=SAMPLES_MAX).contains(&count) || !(1..=64).contains(&precision) {
         return Err(Error::corrupt(format!("a block has {count} samples of {precision} bits")));
@@ -156,7 +159,9 @@ fn column(kind: u8, data: &[u8], first: i64, count: usize) -> Result<Vec<i64>> {
         _ => data,
     };
     let mut reader = Reader::new(data);
-    let (mut numbers, mut value, mut delta) = (vec![first], first, 0i64);
+    let mut numbers = vec![first];
+    let mut value = first;
+    let mut delta = 0i64;
     if kind == 2 {
         delta = reader.signed_varint()?;
     }
@@ -232,7 +237,8 @@ pub fn read_json(path: &Path, position: u64, visit: &mut Visit<'_>) -> Result<()
     file.seek(SeekFrom::Start(position)).map_err(|error| unreadable(path, error))?;
     let remedy = "export the series with the option max_rows_per_line=100000";
     let mut lines = LineReader { path, reader: BufReader::new(file), bytes_max: JSON_LINE_BYTES_MAX, remedy };
-    let (mut line, mut position) = (Vec::new(), position);
+    let mut line = Vec::new();
+    let mut position = position;
     loop {
         let length = lines.next(&mut line)?;
         if length == 0 {
@@ -255,7 +261,8 @@ pub fn read_json(path: &Path, position: u64, visit: &mut Visit<'_>) -> Result<()
 fn json_series(line: &[u8]) -> Result<SeriesPart, serde_json::Error> {
     let JsonLine { metric, values, timestamps } = serde_json::from_slice(line)?;
     if values.len() != timestamps.len() {
-        let (values, timestamps) = (values.len(), timestamps.len());
+        let values = values.len();
+        let timestamps = timestamps.len();
         let message = format!("it has {values} values and {timestamps} timestamps");
         return Err(serde::de::Error::custom(message));
     }

@@ -11,7 +11,8 @@ struct Message<'a>(Vec<(u32, FieldValue<'a>)>);
 
 impl<'a> Message<'a> {
     fn read(bytes: &'a [u8]) -> Result<Self> {
-        let (mut reader, mut fields) = (FieldReader::new(bytes, "object"), Vec::new());
+        let mut reader = FieldReader::new(bytes, "object");
+        let mut fields = Vec::new();
         while let Some(field) = reader.next_field()? {
             fields.push(field);
         }

@@ -88,7 +88,8 @@ pub async fn find(context: &Context, source: &str) -> Result<Option<Arc<Target>>
     let period = description.retention_period.unwrap_or(Period(0));
     let retention =
         Retention::new(options.signal(), period, description.retention_stream, description.now_ns)?;
-    let (oldest_ns, service_labels) = (retention.oldest_ns(), description.discover_service_name);
+    let oldest_ns = retention.oldest_ns();
+    let service_labels = description.discover_service_name;
     Ok(Some(Arc::new(Target {
         source: source.to_owned(),
         name: description.tenant,

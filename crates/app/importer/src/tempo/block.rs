@@ -67,7 +67,8 @@ impl Block {
 
     /// Whether a compaction of `input` can have produced this block. Tempo does not record the inputs.
     pub fn may_replace(&self, input: &Self) -> bool {
-        let (own, other) = (&self.meta, &input.meta);
+        let own = &self.meta;
+        let other = &input.meta;
         own.compaction_level > other.compaction_level
             && own.range.start < other.range.end
             && other.range.start < own.range.end

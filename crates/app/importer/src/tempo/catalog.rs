@@ -86,7 +86,8 @@ impl Catalog {
 
     /// Adds the blocks that are new since the last call, and returns their problems.
     pub async fn update(&mut self, bucket: &ReadOnlyBucket) -> Result<Vec<String>> {
-        let (target, mut problems) = (&self.target, Vec::new());
+        let target = &self.target;
+        let mut problems = Vec::new();
         for _ in 0..LISTINGS_MAX {
             let mut ids = block_ids(bucket, &target.source).await?;
             ids.retain(|id| matches!(self.entries.get(id), None | Some(Entry::Incomplete)));
@@ -147,7 +148,8 @@ impl Catalog {
 
     /// Describes the blocks that Tempo does not query either.
     pub fn notes(&self) -> Vec<String> {
-        let (tenant, mut notes) = (&self.target.source, Vec::new());
+        let tenant = &self.target.source;
+        let mut notes = Vec::new();
         let compacted = self.entries.values().filter(|entry| matches!(entry, Entry::Compacted)).count();
         if compacted > 0 {
             notes.push(format!("Blocks that Tempo has compacted or expired are left out: {compacted} of the tenant {tenant:?}."));

@@ -72,7 +72,8 @@ impl Import {
             request_bytes: output.push_bytes(),
             ..ReadOptions::default()
         };
-        let (count, mut is_complete) = (reader.row_groups(), true);
+        let count = reader.row_groups();
+        let mut is_complete = true;
         for group in 0..count {
             output.progress().check_running()?;
             let id = block.work_id(&self.range, Some(group));

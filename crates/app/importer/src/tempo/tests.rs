@@ -166,7 +166,8 @@ async fn blocks_that_are_compacted_after_the_plan_are_replaced_once() {
 #[tokio::test]
 async fn lost_blocks_are_named_newest_first() {
     let setup = Setup::new();
-    let (older, newer) = (setup.add(0, json!({})), setup.add(1, json!({"endTime": "2024-01-01T00:00:00Z"})));
+    let older = setup.add(0, json!({}));
+    let newer = setup.add(1, json!({"endTime": "2024-01-01T00:00:00Z"}));
     // This block existed before, so it replaces neither.
     setup.add(2, json!({"compactionLevel": 2}));
     let import = setup.plan(ALL).await;

@@ -145,7 +145,8 @@ impl<'a> Column<'a> {
     /// Consumes an entry. Beyond the end of the batch it is a null, and [`Column::is_between_rows`] becomes false.
     #[inline]
     pub fn take(&mut self) -> Value<'_> {
-        let (is_defined, at) = (self.is_defined(), self.value);
+        let is_defined = self.is_defined();
+        let at = self.value;
         self.entry += 1;
         if !is_defined {
             return Value::Null;

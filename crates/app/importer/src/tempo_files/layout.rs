@@ -152,9 +152,12 @@ impl Layout {
         let trace_id = builder.column("", "TraceID")?;
         // The list of resources includes the columns of its scopes and spans, so all three lists end at the
         // last column.
-        let (resources, resource) = (builder.leaves.len(), builder.resource()?);
-        let (scopes, scope) = (builder.leaves.len(), builder.scope()?);
-        let (spans, span) = (builder.column(SPAN, "StartTimeUnixNano")?, builder.span()?);
+        let resources = builder.leaves.len();
+        let resource = builder.resource()?;
+        let scopes = builder.leaves.len();
+        let scope = builder.scope()?;
+        let spans = builder.column(SPAN, "StartTimeUnixNano")?;
+        let span = builder.span()?;
         let end = builder.leaves.len();
         Ok(Self {
             leaves: builder.leaves,
@@ -312,7 +315,8 @@ impl Builder<'_> {
             Version::V3 => (None, TYPED, &["ValueArray", "ValueKVList"]),
             Version::V4 | Version::V5 => (Some(self.column(group, "IsArray")?), TYPED, &["ValueUnsupported"]),
         };
-        let (typed, encoded) = (self.columns(group, typed)?, self.columns(group, encoded)?);
+        let typed = self.columns(group, typed)?;
+        let encoded = self.columns(group, encoded)?;
         Ok(Attributes { list: key..self.leaves.len(), depth: depth + 1, is_array, typed, encoded })
     }
 }

@@ -72,7 +72,8 @@ impl BlockMeta {
                 parse_rfc3339(text).map_err(|error| damaged(error.to_string()))
             }
         };
-        let (start_ns, end_ns) = (time(&meta.start_time)?, time(&meta.end_time)?);
+        let start_ns = time(&meta.start_time)?;
+        let end_ns = time(&meta.end_time)?;
         // Tempo rounds both times down to seconds.
         meta.range = start_ns.min(end_ns)..start_ns.max(end_ns).saturating_add(1_000_000_000);
         Ok(meta)

@@ -108,7 +108,8 @@ fn skip_deltas(mut input: &[u8], count_max: u64) -> Option<&[u8]> {
     let block_values = varint::take(&mut input).filter(|values| *values <= 1 << 16)?;
     let miniblocks = varint::take(&mut input).filter(|count| (1..=block_values).contains(count))?;
     let mut left = varint::take(&mut input).filter(|count| *count <= count_max)?.saturating_sub(1);
-    let (_first_value, miniblock_values) = (varint::take(&mut input)?, block_values / miniblocks);
+    let _first_value = varint::take(&mut input)?;
+    let miniblock_values = block_values / miniblocks;
     while left > 0 {
         let _lowest_delta = varint::take(&mut input)?;
         let bit_widths = input.split_off(..miniblocks as usize)?;

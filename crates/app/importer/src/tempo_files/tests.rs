@@ -38,7 +38,8 @@ fn spans(request: &[u8]) -> Spans {
 }
 
 fn requests(meta: &BlockMeta, source: &dyn Source, options: &ReadOptions) -> Result<Vec<(Vec<u8>, u64)>> {
-    let (block, mut found) = (Block::open(meta, source)?, Vec::new());
+    let block = Block::open(meta, source)?;
+    let mut found = Vec::new();
     for group in 0..block.row_groups() {
         block.read(group, options, &mut |request, count| {
             found.push((request.to_vec(), count));
@@ -192,7 +193,8 @@ proptest! {
         let (meta, data) = &blocks(version)[0];
         let mut damaged = data.to_vec();
         *at.get_mut(&mut damaged) ^= 1u8 << bit;
-        let (damaged, options) = (Bytes::from(damaged), ReadOptions::default());
+        let damaged = Bytes::from(damaged);
+        let options = ReadOptions::default();
         match requests(meta, &damaged, &options) {
             Ok(found) => prop_assert!(found == requests(meta, data, &options).unwrap()),
             Err(error) => {

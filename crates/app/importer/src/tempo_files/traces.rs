@@ -50,7 +50,8 @@ impl Request {
         trace_id: &[u8],
         options: &ReadOptions,
     ) -> Result<()> {
-        let (start_ns, length) = (rows.number(layout.spans.start), self.spans.len());
+        let start_ns = rows.number(layout.spans.start);
+        let length = self.spans.len();
         put_nested(&mut self.spans, 2, |out| {
             put_bytes(out, 1, trace_id);
             put_fixed64(out, 7, start_ns);
@@ -75,7 +76,8 @@ pub fn convert(
     options: &ReadOptions,
     sink: &mut Sink<'_>,
 ) -> Result<()> {
-    let (mut request, mut trace_id) = (Request::default(), Vec::new());
+    let mut request = Request::default();
+    let mut trace_id = Vec::new();
     for _ in 0..count {
         rows.advance(true)?;
         rows.bytes(layout.trace_id).clone_into(&mut trace_id);

@@ -82,7 +82,8 @@ pub fn translate(
     let mut translation = Translation { effects, modules: remote, ..Translation::default() };
     let mut network = Network::default();
     let is_helper = |block: &Block| HELPERS.iter().any(|helper| block.name.starts_with(helper));
-    let (mut others, mut translated) = (Vec::new(), Vec::new());
+    let mut others = Vec::new();
+    let mut translated = Vec::new();
     for block in &blocks {
         let effect = if !std::ptr::eq(components[&id(block)], block) {
             refused("two components have this name; rename one")

@@ -69,9 +69,10 @@ pub fn translate(file: &Value) -> Translation {
 pub fn translate_resolved(resolved: &Value, written: &Value) -> Translation {
     let keys = Keys::new("", resolved);
     let file = File { pipelines: pipelines::read(&keys), keys };
-    let (mut translation, mut network) = (Translation::default(), Network::default());
-    let (receivers, exporters) =
-        (file.in_use(|pipeline| &pipeline.receivers), file.in_use(|pipeline| &pipeline.exporters));
+    let mut translation = Translation::default();
+    let mut network = Network::default();
+    let receivers = file.in_use(|pipeline| &pipeline.receivers);
+    let exporters = file.in_use(|pipeline| &pipeline.exporters);
     for name in receivers.iter().filter(|name| !file.is_connector(name)) {
         let (kind, effect) = receivers::translate(&file, name, &mut translation);
         network.add(format!("receivers.{name}"), kind, PerSignal::default());
@@ -207,7 +208,8 @@ impl File {
 
     /// Adds a connector, which takes the data of one pipeline to another.
     fn add_connector(&self, network: &mut Network, name: &str) -> KeyEffect {
-        let (keys, mut next) = (self.component("connectors", name), PerSignal::default());
+        let keys = self.component("connectors", name);
+        let mut next = PerSignal::default();
         let (kind, effect) = match kind_of(name) {
             "forward" => (Kind::Link, used_as("a link between pipelines")),
             "routing" => {
@@ -257,7 +259,8 @@ impl File {
     }
 
     fn add_exporter(&self, network: &mut Network, name: &str) -> KeyEffect {
-        let (keys, extensions) = (self.component("exporters", name), self.keys.section("extensions"));
+        let keys = self.component("exporters", name);
+        let extensions = self.keys.section("extensions");
         if kind_of(name) != "kafka" {
             return exporters::add(network, name, &keys, &extensions);
         }

@@ -121,7 +121,8 @@ fn copy_expressions(halved: &Value, written: &mut Value) {
 /// Whether the file was written for Promtail's backslash rule. It must work with halved backslashes, and either use only Promtail's keys or
 /// contain an expression that works only after halving.
 fn has_doubled_backslashes(written: &Value, halved: &Value) -> bool {
-    let (before, after) = (leaves("", written), leaves("", halved));
+    let before = leaves("", written);
+    let after = leaves("", halved);
     let is_broken = before
         .iter()
         .zip(&after)

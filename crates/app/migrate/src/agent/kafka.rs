@@ -114,7 +114,8 @@ fn connection(keys: &Keys, extensions: &Keys) -> Value {
     let mut connection = json!({"brokers": brokers, "client_id": DEFAULT_NAME});
     copy(&mut connection, keys, &[("client_id", &["/client_id"])]);
     let tls = first_section(keys, &["/tls", "/auth/tls", "/authentication/tls"]).and_then(|section| {
-        let (tls, is_plain) = (servers::tls(&section), section.flag("insecure").unwrap_or(false));
+        let tls = servers::tls(&section);
+        let is_plain = section.flag("insecure").unwrap_or(false);
         // Setting a CA turns TLS on, even with `insecure`.
         (!is_plain || tls.contains_key("ca") || tls.contains_key("ca_file")).then_some(tls)
     });
@@ -157,8 +158,9 @@ fn section(settings: &Keys, signal: Signal) -> Value {
         Signal::Span => "otlp_spans",
     };
     let mut section = json!({"topic": topic, "encoding": "otlp_proto"});
-    let (topics, topic, encoding) =
-        (format!("/{name}/topics"), format!("/{name}/topic"), format!("/{name}/encoding"));
+    let topics = format!("/{name}/topics");
+    let topic = format!("/{name}/topic");
+    let encoding = format!("/{name}/encoding");
     copy(
         &mut section,
         settings,
@@ -193,7 +195,8 @@ pub fn receiver(settings: &Keys, extensions: &Keys) -> (Kind, KeyEffect) {
         consumer.remove("max_fetch_size");
     }
     for signal in Signal::ALL {
-        let (name, section) = (signal.name(), section(settings, signal));
+        let name = signal.name();
+        let section = section(settings, signal);
         consumer[name] = json!({"topics": list(&section["topic"]), "encoding": section["encoding"]});
         if let Some(excluded) = first(&settings.child(name), &["/exclude_topics", "/exclude_topic"]) {
             consumer[name]["exclude_topics"] = list(&excluded);

@@ -251,7 +251,8 @@ impl Writer<'_> {
 
     /// Adds a Kafka receiver for the topics of the signals that reach a server.
     fn write_consumer(&mut self, name: &str, settings: &Value) {
-        let (next, mut consumer) = (self.routes.next[name].clone(), settings.clone());
+        let next = self.routes.next[name].clone();
+        let mut consumer = settings.clone();
         let (used, unused): (Vec<_>, Vec<_>) =
             Signal::ALL.into_iter().partition(|signal| !next[*signal].is_empty());
         if used.is_empty() {

@@ -295,7 +295,8 @@ impl Translation {
     /// name that it has in older disk buffers, if that may differ.
     pub fn name_clients(&mut self) {
         let clients = self.settings.get_mut("clients").and_then(Value::as_array_mut);
-        let (mut urls, mut former_urls) = (BTreeSet::new(), BTreeSet::new());
+        let mut urls = BTreeSet::new();
+        let mut former_urls = BTreeSet::new();
         let clients = clients.into_iter().flatten().filter_map(Value::as_object_mut);
         // Older disk buffers know clients by these numbers, so a new file or port must not shift them.
         let clients = clients.filter(|client| {
@@ -341,7 +342,8 @@ impl Translation {
 fn former_places(clients: &[&mut Map<String, Value>], has_literal_urls: bool) -> Vec<usize> {
     const ACCESS: [&str; 7] =
         ["headers", "tls_config", "proxy_url", "basic_auth", "authorization", "oauth2", "sigv4"];
-    let (mut groups, mut places): (Vec<(_, Vec<&Value>)>, _) = (Vec::new(), Vec::new());
+    let mut groups: Vec<(_, Vec<&Value>)> = Vec::new();
+    let mut places = Vec::new();
     for client in clients {
         let url = client
             .get("otlp_url")
@@ -430,7 +432,8 @@ mod tests {
 
     #[test]
     fn a_shared_client_knows_the_former_names_of_its_exporters() {
-        let (loki, series) = ("exporters.loki (server)", "exporters.prometheusremotewrite (server)");
+        let loki = "exporters.loki (server)";
+        let series = "exporters.prometheusremotewrite (server)";
         let mut translation = Translation::default();
         translation.servers_with_variables.extend([loki.to_owned(), series.to_owned()]);
         push(&mut translation.settings, "clients", json!({"url": "http://a"}));

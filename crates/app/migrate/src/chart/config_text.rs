@@ -86,7 +86,8 @@ fn parse(text: &str) -> Option<Value> {
 /// Splits `text` into top-level sections. Each line comes with a flag that says whether it is inside a
 /// template condition or loop.
 fn top_level_sections(text: &str) -> Vec<Vec<(&str, bool)>> {
-    let (mut sections, mut depth) = (Vec::<Vec<_>>::new(), 0_usize);
+    let mut sections = Vec::<Vec<_>>::new();
+    let mut depth = 0_usize;
     for line in text.lines() {
         if line.starts_with(|first: char| first.is_ascii_alphabetic()) {
             sections.push(Vec::new());

@@ -488,7 +488,8 @@ fn take_selectors(file: &mut Value, own: &mut TranslatedValues) {
 /// Moves the selectors for objects and for their namespaces, whose paths begin with `prefix`, to the section `place`.
 fn take_selector_pair(file: &mut Value, own: &mut TranslatedValues, prefix: &str, place: &str) {
     for (key, target) in [("Selector", "selector"), ("NamespaceSelector", "namespace_selector")] {
-        let (path, target) = (format!("{prefix}{key}"), format!("{place}.{target}"));
+        let path = format!("{prefix}{key}");
+        let target = format!("{place}.{target}");
         let selector = take(file, &path);
         if prefix.ends_with("scrapeConfig") && selector == Some(Value::Null) {
             let reason =
@@ -519,7 +520,8 @@ fn selector_text(selector: &Value) -> Option<String> {
             .all(|key| ["key", "operator", "values"].contains(&key.as_str()))
             .then_some(())?;
         let values: Vec<String> = expression["values"].as_array().into_iter().flatten().map(text).collect();
-        let (key, values) = (expression["key"].as_str()?, values.join(","));
+        let key = expression["key"].as_str()?;
+        let values = values.join(",");
         parts.push(match expression["operator"].as_str()? {
             "In" => format!("{key} in ({values})"),
             "NotIn" => format!("{key} notin ({values})"),

@@ -41,7 +41,8 @@ pub fn report(
     variables: &Variables,
     notes: &mut Notes,
 ) -> Vec<String> {
-    let (texts, mut proxied) = (texts(project, sources, variables), Vec::new());
+    let texts = texts(project, sources, variables);
+    let mut proxied = Vec::new();
     for source in sources {
         let found = find(&texts, source, address.host == LOCALHOST, variables);
         let proxies: BTreeSet<_> = found
@@ -52,7 +53,8 @@ pub fn report(
         let prefix = merge::path_prefix(
             &serde_json::json!({"server": {"http_path_prefix": source.config.server.http_path_prefix}}),
         );
-        let (name, old) = (&source.name, format!("{}:{}{prefix}", source.name, source.port));
+        let name = &source.name;
+        let old = format!("{}:{}{prefix}", source.name, source.port);
         // The old address stays valid if the port and the path prefix are unchanged, because the old name
         // becomes an alias.
         let mut is_same = source.port == address.port && prefix == address.prefix;
@@ -141,7 +143,8 @@ fn texts(project: &Project, sources: &[Source], variables: &Variables) -> Vec<Te
             .cloned()
             .chain([CONFIG_FILE, COMPOSE_FILE].map(|name| project.directory.join(name))),
     );
-    let (mut texts, mut files) = (Vec::new(), BTreeMap::new());
+    let mut texts = Vec::new();
+    let mut files = BTreeMap::new();
     for (name, service) in project.services() {
         let is_replaced = sources.iter().any(|source| source.name == *name);
         let image = variables.interpolate(&text(&service["image"]));

@@ -97,7 +97,8 @@ impl CommandLine {
                 project::items(list).iter().map(|word| variables.keep_of_compose(name, &text(word))).collect()
             }
         };
-        let (entrypoint, command) = (words("entrypoint"), words("command"));
+        let entrypoint = words("entrypoint");
+        let command = words("command");
         let mut args = match entrypoint.split_first() {
             None if command.is_empty() => split_words(image.command),
             None => command,
@@ -154,7 +155,9 @@ impl CommandLine {
 
 /// Splits a command at the spaces outside of quotes.
 fn split_words(line: &str) -> Vec<String> {
-    let (mut words, mut word, mut quote) = (Vec::new(), String::new(), None);
+    let mut words = Vec::new();
+    let mut word = String::new();
+    let mut quote = None;
     for c in line.replace("\\\n", " ").chars().chain([' ']) {
         match (c, quote) {
             ('"' | '\'', None) => quote = Some(c),

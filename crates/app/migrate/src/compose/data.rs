@@ -106,7 +106,8 @@ fn has_bucket(source: &Source) -> bool {
 
 /// Returns the bucket name of `store`, and the other settings that identify the store, such as its service and account.
 fn split_bucket(store: &StorageConfig) -> (String, impl PartialEq + use<>) {
-    let (s3, azure) = (&store.s3, &store.azure);
+    let s3 = &store.s3;
+    let azure = &store.azure;
     let endpoint = s3.endpoint.rsplit("://").next().unwrap_or_default().to_owned();
     let bucket = [s3.bucketnames.as_str(), &azure.container_name, &store.gcs.bucket_name].concat();
     let kind = (s3.bucketnames.is_empty(), azure.container_name.is_empty());
@@ -151,7 +152,8 @@ fn used_keys(file: &Value) -> Value {
 }
 
 fn describe_bucket(chosen: &Source, sources: &[Source], notes: &mut Notes) {
-    let (name, (bucket, account)) = (&chosen.name, split_bucket(&chosen.config.common.storage));
+    let name = &chosen.name;
+    let (bucket, account) = split_bucket(&chosen.config.common.storage);
     notes.summary.push(format!("New data is stored in the bucket {bucket}."));
     let mut moved = Vec::new();
     for other in sources.iter().filter(|source| source.stores_data()) {
@@ -178,8 +180,8 @@ fn describe_bucket(chosen: &Source, sources: &[Source], notes: &mut Notes) {
 /// The directory of the container in which `source` has stored its data; `None` for a bucket.
 pub fn old_directory(source: &Source) -> Option<PathBuf> {
     let common = &source.config.common;
-    let (blocks, prefix) =
-        (common.storage.filesystem.chunks_directory.as_str(), Path::new(&common.path_prefix));
+    let blocks = common.storage.filesystem.chunks_directory.as_str();
+    let prefix = Path::new(&common.path_prefix);
     let directory = match source.product {
         _ if has_bucket(source) || !source.stores_data() => return None,
         Product::Prometheus if prefix.ends_with(PROMETHEUS_DATA_DIRECTORY) => prefix.parent()?.to_owned(),

@@ -125,7 +125,8 @@ pub fn ports(sources: &[Source], address: &Address, variables: &Variables, notes
             port.target == Some(source.port) && (["", "0.0.0.0"].contains(&own.as_str()) || own == ip)
         })
     };
-    let (mut ports, mut open) = (Vec::new(), Vec::new());
+    let mut ports = Vec::new();
+    let mut open = Vec::new();
     for source in sources {
         let name = &source.name;
         for port in published(source, variables) {

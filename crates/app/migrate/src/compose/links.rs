@@ -58,7 +58,8 @@ pub fn redirect(sources: &mut [Source], address: &Address, variables: &Variables
     let replaced = OldAddresses { services, is_isolated, variables };
     // `has_own_span_metrics` is set if Tempo did not write its span metrics to a replaced service.
     // `unconnected` has the indexes of the sources that sent no alerts to a replaced one.
-    let (mut has_own_span_metrics, mut unconnected) = (false, Vec::new());
+    let mut has_own_span_metrics = false;
+    let mut unconnected = Vec::new();
     for (at, source) in sources.iter_mut().enumerate() {
         let had_local_server = remove_remote_writes(source, &replaced, notes);
         has_own_span_metrics |= source.product == Product::Tempo && !had_local_server;
@@ -75,7 +76,8 @@ pub fn redirect(sources: &mut [Source], address: &Address, variables: &Variables
 
 /// Removes the remote write targets that are replaced services. Returns whether there were any.
 fn remove_remote_writes(source: &mut Source, replaced: &OldAddresses<'_>, notes: &mut Notes) -> bool {
-    let (name, product) = (&source.name, source.product);
+    let name = &source.name;
+    let product = source.product;
     let is_local = |server: &Value| replaced.find(&text(&server["url"]), product).is_some();
     let mut removed = Vec::new();
     if let Some(Value::Array(servers)) = source.settings.get_mut("remote_write") {
@@ -127,7 +129,8 @@ fn keep_span_metrics_apart(source: &mut Source) {
 /// Removes the addresses of a replaced Alertmanager, and returns whether there were any. Alerts reach the built-in Alertmanager without an
 /// address.
 fn remove_alertmanagers(source: &mut Source, replaced: &OldAddresses<'_>, notes: &mut Notes) -> bool {
-    let (product, mut was_connected) = (source.product, false);
+    let product = source.product;
+    let mut was_connected = false;
     let mut stays = |address: &str| {
         let is_replaced = replaced.find(address, product).is_some();
         was_connected |= is_replaced;
@@ -165,9 +168,11 @@ fn remove_alertmanagers(source: &mut Source, replaced: &OldAddresses<'_>, notes:
 
 /// Points the static targets that were replaced services to the new one, so that `up` of these jobs stays 1.
 fn redirect_scrapes(source: &mut Source, replaced: &OldAddresses<'_>, address: &Address, notes: &mut Notes) {
-    let (product, mut changed) = (source.product, Vec::new());
+    let product = source.product;
+    let mut changed = Vec::new();
     for job in source.settings.get_mut("scrape_configs").and_then(Value::as_array_mut).into_iter().flatten() {
-        let (mut is_changed, mut has_others) = (false, false);
+        let mut is_changed = false;
+        let mut has_others = false;
         let lists = job.get_mut("static_configs").and_then(Value::as_array_mut).into_iter().flatten();
         for targets in lists.filter_map(|list| list.get_mut("targets")) {
             project::change_texts(targets, &mut |target| {

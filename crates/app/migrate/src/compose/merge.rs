@@ -255,7 +255,8 @@ impl Merger<'_> {
                 ));
             }
         };
-        let (ours, theirs) = ((&source.name, value), (owner, &old));
+        let ours = (&source.name, value);
+        let theirs = (owner, &old);
         let ((winner, kept), (loser, lost)) = if takes_new { (ours, theirs) } else { (theirs, ours) };
         let note =
             format!("{path} is {} as in {winner}, also for {loser}, which had {}", text(kept), text(lost));

@@ -170,7 +170,9 @@ pub fn normalized(path: &Path) -> PathBuf {
 
 /// Returns the file at `path`, or the files below that directory in breadth-first order. Hidden files are left out.
 pub fn files_below(path: &Path) -> Vec<PathBuf> {
-    let (mut files, mut level, mut budget) = (Vec::new(), vec![path.to_owned()], ENTRIES_MAX);
+    let mut files = Vec::new();
+    let mut level = vec![path.to_owned()];
+    let mut budget = ENTRIES_MAX;
     for _ in 0..DEPTH_MAX {
         files.extend(level.iter().filter(|path| path.is_file()).cloned());
         let directories = level.iter().filter(|path| path.is_dir() && !path.ends_with("node_modules"));

@@ -30,7 +30,8 @@ pub struct Project {
 impl Project {
     pub fn read(files: &[PathBuf]) -> Result<Self> {
         let paths = files.iter().map(std::path::absolute).collect::<Result<Vec<_>, _>>()?;
-        let (mut file, mut products) = (tree::empty(), Vec::new());
+        let mut file = tree::empty();
+        let mut products = Vec::new();
         for path in &paths {
             let text =
                 base::text_file::read(path).with_context(|| format!("cannot read {}", path.display()))?;

@@ -28,13 +28,16 @@ pub fn files(source: &Source) -> Vec<PathBuf> {
 /// host.
 pub fn collect(sources: &mut [Source], notes: &mut Notes) -> Vec<PathBuf> {
     // `of_logs` is the first ambiguous rule of Loki, and `of_metrics` the first of any other product.
-    let (mut all, mut of_logs, mut of_metrics) = (Vec::new(), None, None);
+    let mut all = Vec::new();
+    let mut of_logs = None;
+    let mut of_metrics = None;
     for source in sources.iter_mut() {
         let files = files(source);
         for pattern in
             source.config.rule_files.iter().filter(|pattern| source.mounts.matching(pattern).is_empty())
         {
-            let (name, pattern) = (&source.name, named_file(pattern));
+            let name = &source.name;
+            let pattern = named_file(pattern);
             notes.attention.push(format!(
                 "{name}: no file on this host matches {pattern} of rule_files, so it was not checked"
             ));

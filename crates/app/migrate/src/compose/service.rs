@@ -128,7 +128,8 @@ impl Parts<'_> {
     /// Whether the service `name` is a replaced one, or depends on one directly or indirectly through
     /// `depends_on` or `links`.
     fn waits_for_replaced(&self, name: &str) -> bool {
-        let (mut open, mut seen) = (vec![name.to_owned()], BTreeSet::new());
+        let mut open = vec![name.to_owned()];
+        let mut seen = BTreeSet::new();
         while let Some(name) = open.pop() {
             let service = &self.project.file["services"][&name];
             if self.is_replaced(&name) {

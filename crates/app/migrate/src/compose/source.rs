@@ -146,7 +146,9 @@ struct Reader<'a> {
 impl Reader<'_> {
     /// Reads the service, or the configuration `file` that stands for it.
     fn read(mut self, file: Option<&Path>) -> Result<Source> {
-        let (name, service, product) = (self.name, self.service, self.image.product);
+        let name = self.name;
+        let service = self.service;
+        let product = self.image.product;
         if service.get("extends").is_some() {
             bail!("`extends` is not read; {FLATTEN}");
         }

@@ -20,8 +20,8 @@ const FILES: [(&str, &str); 4] = [
 /// Translates a project with `services`, to which a second Compose file adds `changes`.
 fn migration(services: &[&str], changes: &str, files: &[(&str, &str)]) -> Migration {
     let directory = tempfile::tempdir().unwrap();
-    let (first, second) =
-        (format!("services: {{{}}}", services.join(", ")), format!("services: {{{changes}}}"));
+    let first = format!("services: {{{}}}", services.join(", "));
+    let second = format!("services: {{{changes}}}");
     let compose = [("compose.yaml", first.as_str()), ("compose.override.yaml", &second)];
     for (name, text) in FILES.iter().chain(files).chain(&compose) {
         let path = directory.path().join(name);
@@ -153,7 +153,8 @@ fn links_between_the_replaced_services_stay_inside() {
         "loki: {depends_on: [grafana, db]}",
         &files,
     );
-    let (settings, service) = (settings(&migration), service(&migration));
+    let settings = settings(&migration);
+    let service = service(&migration);
     assert_eq!((settings.get("remote_write"), settings.get("alerting")), (None, None));
     assert_eq!(settings["ruler"]["alertmanager_url"], "http://other:9093");
     assert_eq!(

@@ -262,7 +262,8 @@ type Replacer<'a> = &'a mut dyn FnMut(&str, &str, String) -> String;
 fn interpolate(text: &str, values: &BTreeMap<String, String>, depth: usize, replace: Replacer<'_>) -> String {
     let name_length =
         |text: &str| text.find(|c: char| !c.is_ascii_alphanumeric() && c != '_').unwrap_or(text.len());
-    let (mut replaced, mut rest) = (String::new(), text);
+    let mut replaced = String::new();
+    let mut rest = text;
     while let Some(at) = rest.find('$') {
         replaced.push_str(&rest[..at]);
         rest = &rest[at..];

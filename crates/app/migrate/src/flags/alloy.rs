@@ -30,7 +30,8 @@ pub fn translate(args: &[String]) -> Option<Vec<String>> {
         [run, rest @ ..] if run == "run" && rest.iter().any(is_of_alloy) => rest,
         _ => return None,
     };
-    let (mut translated, mut address) = (vec!["agent".to_owned()], "127.0.0.1:12345");
+    let mut translated = vec!["agent".to_owned()];
+    let mut address = "127.0.0.1:12345";
     let mut rest = rest.iter().map(String::as_str);
     while let Some(arg) = rest.next() {
         if !arg.starts_with('-') {

@@ -119,7 +119,8 @@ impl<'a> Translator<'a> {
     fn simplified(&self, promql: &str) -> String {
         let unwrap = |text: String, query: &DataQuery| {
             let logql = query.logql.as_ref()?;
-            let (joined, plain) = (format!("logql({logql})"), format!("({logql})"));
+            let joined = format!("logql({logql})");
+            let plain = format!("({logql})");
             Some(text.replace(&format!("({joined})"), &plain).replace(&joined, &plain))
         };
         let logql = self.queries.values().try_fold(promql.to_owned(), unwrap);
@@ -133,7 +134,8 @@ impl<'a> Translator<'a> {
         self.count_part()?;
         match math {
             Math::Binary(left, "&&", right) => {
-                let (left, right) = (self.condition(left)?, self.condition(right)?);
+                let left = self.condition(left)?;
+                let right = self.condition(right)?;
                 let Pairing { on, keeps_right, .. } = self.pair(&left, &right)?;
                 let (kept, other) = if keeps_right { (right, left) } else { (left, right) };
                 Ok(Operand { text: format!("({}) and{on} ({})", kept.text, other.text), ..kept })
@@ -141,7 +143,8 @@ impl<'a> Translator<'a> {
             // `or` is used only if both sides have the same inputs. Otherwise it would also keep series that have no match on the
             // other side.
             Math::Binary(left, "||", right) if references(left) == references(right) => {
-                let (left, right) = (self.condition(left)?, self.condition(right)?);
+                let left = self.condition(left)?;
+                let right = self.condition(right)?;
                 let shown = right.shown.filter(|shown| left.shown.as_ref() == Some(shown));
                 Ok(Operand { text: format!("({}) or ({})", left.text, right.text), shown, ..left })
             }
@@ -258,7 +261,8 @@ impl<'a> Translator<'a> {
     /// Joins the values of two operands with the PromQL `operator`, and adds the vector matching that pairs
     /// their series.
     fn binary(&mut self, left: &Math, operator: &str, right: &Math) -> Result<Operand> {
-        let (left, right) = (self.value(left)?, self.value(right)?);
+        let left = self.value(left)?;
+        let right = self.value(right)?;
         let Pairing { on, keeps_right, .. } = self.pair(&left, &right)?;
         let group = match keeps_right {
             _ if on.is_empty() => "",
@@ -311,7 +315,8 @@ impl<'a> Translator<'a> {
         for condition in list(model, "conditions") {
             self.count_part()?;
             let name = list(condition, "query.params").first().and_then(Value::as_str).unwrap_or_default();
-            let (points, reducer) = (self.reference(name)?, text(condition, "reducer.type"));
+            let points = self.reference(name)?;
+            let reducer = text(condition, "reducer.type");
             let skips_nan = points.window.is_some() && reducer != "count";
             let values = enclosed(&reduce(if skips_nan { finite(points) } else { points }, reducer)?.text);
             let own = match text(condition, "evaluator.type") {

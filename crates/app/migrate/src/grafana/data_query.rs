@@ -78,7 +78,9 @@ impl DataQuery {
     /// # Errors
     /// Another or an unknown data source, and an invalid query.
     pub fn new(node: &Value) -> Result<Self> {
-        let (model, name, is_loki) = (&node["model"], text(node, "refId"), is_loki(node)?);
+        let model = &node["model"];
+        let name = text(node, "refId");
+        let is_loki = is_loki(node)?;
         let has_type = |kind: &str| [node, model].iter().any(|it| text(it, "queryType") == kind);
         let has_flag = model["instant"] == true && model["range"] != true;
         let is_instant =
@@ -129,7 +131,9 @@ impl DataQuery {
 /// Whether a query is for Loki. Many files have only the data source's uid. In that case the query syntax decides, and failing that the
 /// uid.
 fn is_loki(node: &Value) -> Result<bool> {
-    let (model, name, uid) = (&node["model"], text(node, "refId"), text(node, "datasourceUid"));
+    let model = &node["model"];
+    let name = text(node, "refId");
+    let uid = text(node, "datasourceUid");
     let kind = text(model, "datasource.type");
     if text(model, "expr").trim().is_empty()
         || !(kind.is_empty() || kind == "loki" || kind.contains("prometheus"))
@@ -164,7 +168,8 @@ fn is_loki(node: &Value) -> Result<bool> {
 /// the interval.
 fn window(node: &Value, is_loki: bool) -> Result<Window> {
     let number = |value: &Value| value.as_i64().unwrap_or(0).clamp(0, i32::MAX.into());
-    let (model, offset_seconds) = (&node["model"], number(&node["relativeTimeRange"]["to"]));
+    let model = &node["model"];
+    let offset_seconds = number(&node["relativeTimeRange"]["to"]);
     let range_seconds = (number(&node["relativeTimeRange"]["from"]) - offset_seconds).max(1);
     let safe_seconds = (range_seconds + POINTS_MAX - 1) / POINTS_MAX;
     let step_seconds = if is_loki {

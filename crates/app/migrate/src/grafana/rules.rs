@@ -36,9 +36,11 @@ pub fn translate(
     variables: Variables<'_>,
     report: &mut Report,
 ) -> (Vec<Value>, Vec<Value>) {
-    let (mut translated, mut settings) = (Vec::new(), Vec::new());
+    let mut translated = Vec::new();
+    let mut settings = Vec::new();
     for group in groups {
-        let (folder, mut rules) = (text(group, "folder").replace("$$", "$"), Vec::new());
+        let folder = text(group, "folder").replace("$$", "$");
+        let mut rules = Vec::new();
         for rule in list(group, "rules") {
             let title = text(rule, "title");
             let mut notes = BTreeSet::new();
@@ -101,12 +103,14 @@ fn rules_of(
     notes: &mut BTreeSet<&'static str>,
 ) -> Result<Vec<Value>> {
     let mut translator = Translator::new(list(rule, "data"));
-    let (title, metric) = (text(rule, "title"), text(rule, "record.metric"));
+    let title = text(rule, "title");
+    let metric = text(rule, "record.metric");
     let operand = match metric {
         "" => translator.condition(&Math::Reference(text(rule, "condition").to_owned()))?,
         _ => translator.reference(text(rule, "record.from"))?,
     };
-    let (expr, no_data) = (translator.finish(&operand), translator.no_data());
+    let expr = translator.finish(&operand);
+    let no_data = translator.no_data();
     notes.extend(translator.has_uncertain_pairs.then_some(UNCERTAIN_PAIRS));
     notes.extend(translator.has_recovery_threshold.then_some(RECOVERY_THRESHOLD));
     notes.extend(translator.notes);
@@ -162,7 +166,8 @@ fn rules_of(
 fn keep_overwritten_labels(alert: &mut Value, rule: &Value, operand: &Operand) {
     let names = rule["labels"].as_object().into_iter().flat_map(Map::keys);
     for name in names.filter(|name| operand.may_have_label(name) && !name.starts_with("__")) {
-        let (labels, copy) = (&mut alert["labels"], format!("series_{name}"));
+        let labels = &mut alert["labels"];
+        let copy = format!("series_{name}");
         let keeps_value = scalar_text(&labels[name]).replace(' ', "") == format!("{{{{$labels.{name}}}}}");
         if !keeps_value && labels.get(&copy).is_none() {
             labels[copy] = format!("{{{{ index $labels {} }}}}", json!(name)).into();

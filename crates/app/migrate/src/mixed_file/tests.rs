@@ -32,7 +32,8 @@ fn a_mixed_file_keeps_the_defaults_of_trefoil_and_warns_if_it_resembles_promethe
 #[test]
 fn no_empty_store_is_created_above_that_of_a_prometheus_file() {
     let directory = tempfile::tempdir().unwrap();
-    let (data, file) = (directory.path(), MixedFile::of(&config::yaml::parse(MIXED).unwrap(), &[]).unwrap());
+    let data = directory.path();
+    let file = MixedFile::of(&config::yaml::parse(MIXED).unwrap(), &[]).unwrap();
     for name in ["wal", "trefoil/bucket"] {
         std::fs::create_dir_all(data.join(name)).unwrap();
     }

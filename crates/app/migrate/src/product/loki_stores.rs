@@ -34,7 +34,8 @@ pub fn name_unread(file: &Value, schema: &Value, effects: &mut Effects) {
         period.allow(PERIOD);
     }
     name(&periods, super::UNKNOWN);
-    let (stores, named) = (&schema["common"]["storage"], section("storage_config.named_stores"));
+    let stores = &schema["common"]["storage"];
+    let named = section("storage_config.named_stores");
     for (kind, own, more) in
         [("aws", "s3", &["s3"][..]), ("azure", "azure", &["environment"]), ("gcs", "gcs", &[])]
     {

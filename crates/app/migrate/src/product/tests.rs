@@ -269,7 +269,8 @@ fn keys_below_the_sections_of_components_are_named() {
         ("scrape_configs: []", "storage.tsdb"),
     ] {
         for section in sections.split(' ') {
-            let (mut file, key) = (parse(start), format!("{section}.qzx"));
+            let mut file = parse(start);
+            let key = format!("{section}.qzx");
             tree::set(&mut file, &key, 1.into());
             assert!(matches!(effect(&file.to_string(), &key), KeyEffect::Ignored(_)), "{start}: {key}");
         }

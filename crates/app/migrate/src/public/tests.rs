@@ -44,7 +44,8 @@ fn with_text(place: Place<'_>, name: &str, text: &str) -> Vec<Config> {
 
 #[test]
 fn no_setting_shows_a_secret() {
-    let (mut secrets, mut texts) = (0, 0);
+    let mut secrets = 0;
+    let mut texts = 0;
     let defaults = Config::default_keys();
     let changes = |config: &Config| crate::tree::without_defaults(&config.to_value().unwrap(), &defaults);
     walk_settings(&|file| file, &mut BTreeSet::new(), &mut |section, key, place| {

@@ -183,7 +183,8 @@ fn types_of_blocked_queries_are_a_list_or_a_text_with_commas() {
 
 #[test]
 fn a_setting_that_depends_on_another_one_names_it() {
-    let (switch, retention) = ("compactor.retention_enabled", "limits_config: {retention_period: 744h}");
+    let switch = "compactor.retention_enabled";
+    let retention = "limits_config: {retention_period: 744h}";
     let stores = |name: &str| {
         format!(
             "common: {{storage: {{gcs: {{bucket_name: a}}}}}}\nstorage_config: {{gcs: {{bucket_name: {name}}}}}"

@@ -97,7 +97,9 @@ impl Rulers {
     /// Starts the Alertmanager for each `known` tenant when this node becomes one of its holders. An
     /// Alertmanager without alerts does not run, so it cannot notice the change itself. Never returns.
     pub async fn follow_tenants(self: Arc<Self>, known: Arc<dyn Fn() -> BTreeSet<Tenant> + Send + Sync>) {
-        let (mut views, mut rulers, mut held) = (self.members.watch(), BTreeSet::new(), BTreeSet::new());
+        let mut views = self.members.watch();
+        let mut rulers = BTreeSet::new();
+        let mut held = BTreeSet::new();
         loop {
             let current =
                 self.members.with_role(Role::Ruler).iter().map(|ruler| ruler.name.clone()).collect();
@@ -175,7 +177,8 @@ impl Rulers {
     }
 
     fn own_ability(&self, group: &GroupKey) -> Ability {
-        let (settings, tenant) = (&self.config.ruler, group.tenant.as_str());
+        let settings = &self.config.ruler;
+        let tenant = group.tenant.as_str();
         let is_in = |names: &str| names.split(',').any(|name| name.trim() == tenant);
         let is_enabled =
             settings.enabled_tenants.trim_matches([' ', ',']).is_empty() || is_in(&settings.enabled_tenants);
@@ -202,8 +205,8 @@ impl Assignment for Rulers {
             if !has_group || self.network.is_none() {
                 return has_group;
             }
-            let (ranked, mut failing) =
-                (self.members.ranked(Role::Ruler, &format!("{};{group}", group.tenant)), 0);
+            let ranked = self.members.ranked(Role::Ruler, &format!("{};{group}", group.tenant));
+            let mut failing = 0;
             let Some(rank) = ranked.iter().position(|ruler| ruler.name == self.own_name()) else {
                 return false;
             };

@@ -11,9 +11,12 @@ impl ClusterNode {
     /// Registers the members of this node's cluster as the participants of `bucket_move`.
     pub fn take_part_in(&mut self, bucket_move: Option<Arc<Move>>) {
         let Some(bucket_move) = bucket_move else { return };
-        let (members, claim, record) = (self.members.clone(), self.claim.clone(), self.record.clone());
+        let members = self.members.clone();
+        let claim = self.claim.clone();
+        let record = self.record.clone();
         bucket_move.set_participants(Box::new(move || {
-            let (view, own) = (members.judged_view(), members.own());
+            let view = members.judged_view();
+            let own = members.own();
             let mut absent = absent_members(&view);
             // A node that has not read the record, or is still starting, does not know all members.
             if own.state != State::Active || record.current().number == 0 {

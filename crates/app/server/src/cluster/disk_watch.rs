@@ -30,8 +30,8 @@ impl DiskWatch {
         let last = std::mem::replace(&mut self.last, usage);
         let needed = if self.is_full { FREE_BYTES_ENOUGH } else { FREE_BYTES_MIN };
         self.is_full = usage.free_bytes.is_some_and(|free_bytes| free_bytes < needed);
-        let (syncs, seconds) =
-            (usage.syncs.saturating_sub(last.syncs), usage.sync_seconds - last.sync_seconds);
+        let syncs = usage.syncs.saturating_sub(last.syncs);
+        let seconds = usage.sync_seconds - last.sync_seconds;
         self.rest_checks = self.rest_checks.saturating_sub(1);
         match syncs {
             0 => {}
@@ -68,7 +68,8 @@ mod tests {
 
     #[test]
     fn a_slow_disk_rests_for_a_minute() {
-        let (mut watch, mut usage) = (DiskWatch::default(), DiskUsage::default());
+        let mut watch = DiskWatch::default();
+        let mut usage = DiskUsage::default();
         let mut check = |seconds: f64| {
             usage.syncs += u64::from(seconds > 0.0);
             usage.sync_seconds += seconds;

@@ -141,7 +141,8 @@ struct KeeperService(Arc<AdmissionState>);
 impl Service for KeeperService {
     fn answer(&self, body: Bytes, _timeout: Duration) -> BoxFuture<'_, Result<Bytes>> {
         Box::pin(async move {
-            let (Message { elections, candidate, decides }, tracker) = (decode(&body)?, &self.0.ha_tracker);
+            let Message { elections, candidate, decides } = decode(&body)?;
+            let tracker = &self.0.ha_tracker;
             tracker.merge(&elections);
             let election = candidate.and_then(|Candidate { tenant, cluster, replica, received_ns }| {
                 if decides {

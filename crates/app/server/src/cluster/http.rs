@@ -79,7 +79,8 @@ impl HttpCluster {
         OwnHealth { disks, history, config }: OwnHealth,
     ) -> Self {
         let connect = |network: &Network| (Forwarder::new(network.security.clone()), network.gossip.clone());
-        let (own_stores, own_name) = (stores.clone(), node.members.own().name.clone());
+        let own_stores = stores.clone();
+        let own_name = node.members.own().name.clone();
         let name = node.name();
         let reporter = name.to_string();
         let access = PeerReports::new(node, "access", move || {
@@ -130,7 +131,8 @@ impl HttpCluster {
         if self.bucket.check_mount().await.is_ok() {
             return Ok(false);
         }
-        let (losses, view) = (self.notices().await.losses, self.members.view());
+        let losses = self.notices().await.losses;
+        let view = self.members.view();
         let healthy = view.members().iter().filter(|status| status.is_healthy);
         losses.check_directory_is_lost(healthy.map(|status| status.member.name.clone()))?;
         self.bucket.accept_empty_directory().await?;
@@ -201,7 +203,8 @@ impl Cluster for HttpCluster {
     }
 
     fn format_info(&self) -> Option<FormatInfo> {
-        let (status, view) = (self.format.as_ref()?.status(), self.members.view());
+        let status = self.format.as_ref()?.status();
+        let view = self.members.view();
         let node = |status: &MemberStatus| NodeRelease {
             name: status.member.name.to_string(),
             release: status.member.format.as_ref().map(|record| record.release.clone()),
@@ -246,7 +249,8 @@ impl Cluster for HttpCluster {
     /// Returns the index of this node among the members with `role`, in the order of their names, and the
     /// number of these members.
     fn position(&self, role: Role) -> (usize, usize) {
-        let (view, own) = (self.members.view(), self.members.own().name.clone());
+        let view = self.members.view();
+        let own = self.members.own().name.clone();
         // Unfit members are counted too, so that positions do not shift while a member is unfit.
         let has_role = |member: &Member| member.roles.contains(&role) || member.has_withdrawn(role);
         let peers = view.members().iter().filter(|status| has_role(&status.member));

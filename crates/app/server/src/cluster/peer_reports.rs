@@ -51,7 +51,8 @@ impl<R: Serialize + DeserializeOwned + 'static> PeerReports<R> {
         let view = self.members.view();
         let others = view.members().iter().filter(|status| !view.is_own(&status.member.name));
         let questions = others.map(|status| async { (&status.member.name, self.ask(&status.member).await) });
-        let (mut reports, mut unanswered) = ((self.own.0)(), Vec::new());
+        let mut reports = (self.own.0)();
+        let mut unanswered = Vec::new();
         for (name, answer) in join_all(questions.collect::<Vec<_>>()).await {
             match answer {
                 Some(of_node) => reports.extend(of_node),

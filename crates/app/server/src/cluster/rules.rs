@@ -61,7 +61,8 @@ impl RulerPeers {
 
     /// Sends the request to all other rulers, and returns each ruler's name with its response.
     async fn ask_all(&self, operation: &'static str, body: Bytes) -> Vec<(String, Result<Bytes>)> {
-        let (view, rulers) = (self.members.view(), self.members.with_role(Role::Ruler));
+        let view = self.members.view();
+        let rulers = self.members.with_role(Role::Ruler);
         let others = rulers.iter().filter(|member| !view.is_own(&member.name));
         let request = || Request { operation, body: body.clone(), timeout: TIMEOUT };
         join_all(others.map(|member| self.ask(member.name.to_string(), &member.address, request()))).await
@@ -188,8 +189,9 @@ impl Service for RulesService {
     fn answer(&self, body: Bytes, _timeout: Duration) -> BoxFuture<'_, Result<Bytes>> {
         Box::pin(async move {
             // Each answer is a copy of all alerts or rules of a tenant, so few are made at a time.
-            let (permit, ruler, answer) =
-                (self.permits.clone().acquire_owned().await, self.ruler.clone(), self.answer);
+            let permit = self.permits.clone().acquire_owned().await;
+            let ruler = self.ruler.clone();
+            let answer = self.answer;
             base::task::run_blocking(move || {
                 let _permit = permit;
                 answer(&ruler, &body).map(Bytes::from)

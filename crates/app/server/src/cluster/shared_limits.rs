@@ -68,12 +68,16 @@ impl ClusterNode {
         if self.network.is_none() {
             return;
         }
-        let (node, own, own_clock) = (self.name(), admission.clone(), clock.clone());
+        let node = self.name();
+        let own = admission.clone();
+        let own_clock = clock.clone();
         let report = move || {
             vec![DemandReport { node: node.clone(), demands: own.rate_shares.demands(own_clock.now_ns()) }]
         };
         let reports = Arc::new(PeerReports::new(self, "rate_demands", report));
-        let (admission, members, clock) = (admission.clone(), self.members.clone(), clock.clone());
+        let admission = admission.clone();
+        let members = self.members.clone();
+        let clock = clock.clone();
         base::task::spawn_restarting("rate_demands", move || {
             follow_demands(admission.clone(), reports.clone(), members.clone(), clock.clone())
         });

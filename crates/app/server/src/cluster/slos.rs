@@ -34,7 +34,8 @@ impl SloPeers {
 
     /// Returns the indicators of the rulers that answer, if this node is a distributor.
     pub async fn span_slis(&self) -> Vec<SpanSli> {
-        let (view, own) = (self.members.view(), self.members.own());
+        let view = self.members.view();
+        let own = self.members.own();
         // An unfit distributor still gets spans over gRPC.
         if own.state != State::Active || !own.configured_roles().contains(&Role::Distributor) {
             return Vec::new();

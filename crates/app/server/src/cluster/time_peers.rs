@@ -41,9 +41,11 @@ pub struct ClusterTime {
 impl ClusterNode {
     /// Starts `timekeeper`, and lets it answer other nodes.
     pub fn keep_time(&self, timekeeper: Arc<Timekeeper>, stores: &Stores) -> ClusterTime {
-        let (keeper, stores) = (timekeeper.clone(), stores.clone());
+        let keeper = timekeeper.clone();
+        let stores = stores.clone();
         let receive_times: ReceiveTimes = Arc::new(move || stores.receive_times_ns());
-        let (bucket, members) = (self.disks.bucket().clone(), self.members.clone());
+        let bucket = self.disks.bucket().clone();
+        let members = self.members.clone();
         base::task::spawn_restarting("confirmed_time", move || {
             keeper.clone().run(receive_times.clone(), bucket.clone(), members.clone())
         });
@@ -62,7 +64,8 @@ impl ClusterTime {
     /// Returns one line for each node whose clock is in doubt. Only the nodes whose gossiped confirmed time
     /// lags behind their clock are queried.
     pub async fn notes(&self) -> Vec<String> {
-        let (view, mut peers) = (self.members.view(), self.members.peer_clocks());
+        let view = self.members.view();
+        let mut peers = self.members.peer_clocks();
         peers.retain(|peer| peer.ahead_ns.saturating_sub(peer.confirmed_ahead_ns) > TOLERANCE_NS);
         let lagging = peers.iter().filter_map(|peer| view.member(&peer.name));
         let questions = lagging.map(|status| async {

@@ -47,7 +47,8 @@ impl Volume for WalVolume {
     }
 
     fn find_losses(&self) -> BoxFuture<'_, Losses> {
-        let (logs, directory) = (self.logs.clone(), self.directory.clone());
+        let logs = self.logs.clone();
+        let directory = self.directory.clone();
         Box::pin(base::task::run_blocking(move || Losses {
             own: logs.iter().any(|[own, _]| own.has_lost_files()),
             copies: logs.iter().any(|[_, copies]| copies.has_lost_files()),

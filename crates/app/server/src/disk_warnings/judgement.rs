@@ -27,7 +27,8 @@ pub enum Severity {
 /// Returns the severity for `disk`, or `None` if it needs no warning. `was_warned` says whether it had a
 /// warning at the last measurement.
 pub fn severity(disk: &Disk, was_warned: bool) -> Option<Severity> {
-    let (mut notice_ns, mut low_bytes) = (NOTICE_NS, low_bytes(disk));
+    let mut notice_ns = NOTICE_NS;
+    let mut low_bytes = low_bytes(disk);
     if was_warned {
         notice_ns += notice_ns / i64::from(HYSTERESIS_SHARE);
         low_bytes += low_bytes / u64::from(HYSTERESIS_SHARE);
@@ -78,7 +79,8 @@ pub fn warning(disk: &Disk) -> DiskWarning {
         Some(left_ns) => format!("will be full in {}", time_text(left_ns)),
         None => "has little space left".to_owned(),
     };
-    let (free, total) = (bytes_text(disk.space.free_bytes), bytes_text(disk.space.total_bytes));
+    let free = bytes_text(disk.space.free_bytes);
+    let total = bytes_text(disk.space.total_bytes);
     DiskWarning { problem: format!("{name} {state}: {free} of {total} are free."), fix: fix.to_owned() }
 }
 

@@ -139,7 +139,8 @@ impl Installation {
     }
 
     fn adopt_other_product(&mut self, last: &LastRun) -> Result<()> {
-        let (product, file) = (last.product, Path::new(last.config_file.as_deref().unwrap_or_default()));
+        let product = last.product;
+        let file = Path::new(last.config_file.as_deref().unwrap_or_default());
         let directory = Directory::at(self.source.data_directory(product, &self.source.read_file()?));
         if file.file_name() != self.source.config_file.as_deref().and_then(Path::file_name)
             || !has_never_run(&directory)

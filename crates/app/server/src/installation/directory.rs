@@ -64,7 +64,8 @@ impl Candidates {
     /// `/data`. Without that setting, the default is `/data/data`.
     pub fn add_those_of_image(&mut self, names_file: bool) {
         let Ok(outer) = std::env::current_dir() else { return };
-        let (inner, of_file) = (Directory::at(Product::Trefoil.default_directory()), &self.directories[0]);
+        let inner = Directory::at(Product::Trefoil.default_directory());
+        let of_file = &self.directories[0];
         // `outer` is the working directory (`/data`), and `inner` is the default directory (`/data/data`). If
         // one of them is a candidate, the other is added. `inner` goes first only if the command line does
         // not name the file.

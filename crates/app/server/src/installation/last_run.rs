@@ -136,7 +136,8 @@ mod tests {
     #[test]
     fn the_golden_record_is_written_and_read_and_a_damaged_one_is_reported() {
         let directory = tempfile::tempdir().unwrap();
-        let (directory, path) = (directory.path(), directory.path().join(FILE));
+        let path = directory.path().join(FILE);
+        let directory = directory.path();
         assert_eq!(DirectoryUse::of(directory), DirectoryUse::New);
         mark_as_new(directory).unwrap();
         assert_eq!(DirectoryUse::of(directory), DirectoryUse::New);

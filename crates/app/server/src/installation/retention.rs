@@ -126,12 +126,14 @@ pub fn keep_the_same(a: &Config, b: &Config) -> bool {
 
 /// Describes for operators how long the data of `signal` is kept.
 pub fn retention_text(config: &Config, signal: Signal) -> String {
-    let (compactor, limits) = (&config.compactor, &config.limits_config);
+    let compactor = &config.compactor;
+    let limits = &config.limits_config;
     if !compactor.retention_enabled {
         return "forever".to_owned();
     }
     let period = limits.retention(signal);
-    let (size, free) = (PerSignal::from(compactor.retention_sizes())[signal], compactor.retention_free_space);
+    let size = PerSignal::from(compactor.retention_sizes())[signal];
+    let free = compactor.retention_free_space;
     let parts = [
         Some(match period.ns() {
             0 => "forever".to_owned(),

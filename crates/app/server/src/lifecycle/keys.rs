@@ -100,7 +100,8 @@ mod tests {
     use base::unit::{Period, SECOND_NS};
 
     fn pending(change: impl FnOnce(&mut Config)) -> Vec<String> {
-        let (old, mut new) = (Config::default(), Config::default());
+        let old = Config::default();
+        let mut new = Config::default();
         change(&mut new);
         pending_keys(&old, &after_reload(&old, &new), &new)
     }

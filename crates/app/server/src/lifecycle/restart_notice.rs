@@ -66,10 +66,10 @@ mod tests {
 
     #[test]
     fn a_note_becomes_a_warning_after_an_hour_and_ends_with_its_change() {
-        let (warnings, keys) = (Warnings::default(), ["target".to_owned()]);
-        let (mut notice, counts) = (RestartNotice::new(warnings.clone()), || {
-            (warnings.passing_texts().len(), warnings.texts().len())
-        });
+        let warnings = Warnings::default();
+        let keys = ["target".to_owned()];
+        let mut notice = RestartNotice::new(warnings.clone());
+        let counts = || (warnings.passing_texts().len(), warnings.texts().len());
         notice.set(&keys, false, 0);
         notice.set(&keys, false, HOUR_NS - 1);
         assert_eq!(counts(), (1, 0));

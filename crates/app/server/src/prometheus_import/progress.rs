@@ -81,7 +81,8 @@ mod tests {
     #[test]
     fn the_golden_file_is_written_and_read_and_a_damaged_one_begins_anew() {
         let data = tempfile::tempdir().unwrap();
-        let (data, path) = (data.path(), data.path().join(FILE));
+        let path = data.path().join(FILE);
+        let data = data.path();
         let mut progress = Progress { wal: Some("wal/00000007 32768".to_owned()), ..Progress::read(data, 5) };
         progress.finish("wal/00000007 32768");
         progress.positions.insert("01MA9HADNZEQH1MSQ81SNX4611".to_owned(), 160);

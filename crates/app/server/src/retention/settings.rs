@@ -48,7 +48,8 @@ pub struct TenantRetention {
 impl RetentionSettings {
     /// The settings in `config`, without overrides.
     pub fn new(config: &Config) -> Self {
-        let (compactor, is_enabled) = (&config.compactor, config.compactor.retention_enabled);
+        let compactor = &config.compactor;
+        let is_enabled = config.compactor.retention_enabled;
         Self {
             size_bytes: compactor.retention_sizes().map(|size| if is_enabled { size.0 } else { 0 }),
             free_bytes: compactor.retention_free_space.0,
@@ -88,7 +89,8 @@ impl RetentionSettings {
 impl TenantRetention {
     /// Extracts the retention settings from `limits`. `is_enabled` is `compactor.retention_enabled`.
     pub fn new(limits: &Limits, is_enabled: bool) -> Self {
-        let (after, share) = (limits.trace_sampling_after, limits.trace_sampling_share.clamp(0.0, 1.0));
+        let after = limits.trace_sampling_after;
+        let share = limits.trace_sampling_share.clamp(0.0, 1.0);
         // A rule without a period keeps its streams forever, which matters only if other data of the same
         // signal expires.
         let expires = |signal: &Signal| {

@@ -77,15 +77,17 @@ impl Random {
     /// Changes one setting of `node`.
     fn change(&mut self, node: &mut Node) {
         let limits = if self.below(2) == 0 { &mut node.of_team } else { &mut node.config.limits_config };
-        let (period, selector) = (self.period(), SELECTORS[self.below(2) as usize].to_owned());
-        let (compactor, bytes) = (&mut node.config.compactor, ByteSize(self.below(3) * 1000));
+        let period = self.period();
+        let selector = SELECTORS[self.below(2) as usize].to_owned();
+        let compactor = &mut node.config.compactor;
+        let bytes = ByteSize(self.below(3) * 1000);
         match self.below(12) {
             0 => limits.retention_period = period,
             1 => limits.compactor_blocks_retention_period = period,
             2 => limits.block_retention = period,
             3 | 4 => {
-                let (signal, priority) =
-                    (Signal::ALL[self.below(3) as usize].name().to_owned(), self.below(2) as i64);
+                let signal = Signal::ALL[self.below(3) as usize].name().to_owned();
+                let priority = self.below(2) as i64;
                 limits.retention_stream.push(StreamRetention { signal, selector, priority, period });
             }
             5 => {
@@ -141,7 +143,8 @@ fn assert_keeps_all_of(agreed: &Limits, node: &Node, tenant: &str, seed: u64) {
 #[test]
 fn nothing_is_destroyed_that_any_compactor_keeps_and_every_difference_is_named() {
     for seed in 0..400 {
-        let (random, mut own) = (&mut Random(seed), Node::keeping(3));
+        let random = &mut Random(seed);
+        let mut own = Node::keeping(3);
         (0..12).for_each(|_| random.change(&mut own));
         let mut others = [own.clone(), own.clone()];
         for other in &mut others {
@@ -204,7 +207,8 @@ fn unknown_settings_keep_everything() {
 #[tokio::test(start_paused = true)]
 async fn a_disagreement_warns_when_it_outlasts_a_rollout() {
     use cluster::installation::InstallationRecord;
-    let (bucket, warnings) = (bucket::Bucket::memory(), Warnings::default());
+    let bucket = bucket::Bucket::memory();
+    let warnings = Warnings::default();
     let start = async |name: &str, days| {
         let members =
             cluster::Members::new(Member::new(name, "", vec![Role::Compactor]), base::Clock::manual(0));

@@ -69,7 +69,8 @@ mod tests {
             ("x..x..x", false),
             ("xxxxx..........", false),
         ] {
-            let (mut failures, mut now_ns) = (Failures::default(), 0);
+            let mut failures = Failures::default();
+            let mut now_ns = 0;
             for write in writes.chars() {
                 now_ns += 5 * SECOND_NS;
                 failures.note(write == 'x', now_ns);

@@ -12,7 +12,8 @@ fn replaying(done_bytes: u64, total_bytes: u64) -> Phase {
 #[test]
 fn phases_are_combined() {
     let failed = || Phase::Failed("disk".to_owned());
-    let (opening, ready) = (|| Phase::Opening, || Phase::Ready);
+    let opening = || Phase::Opening;
+    let ready = || Phase::Ready;
     for (phases, expected) in [
         ([ready(), ready(), ready()], ready()),
         ([ready(), opening(), replaying(1, 2)], opening()),

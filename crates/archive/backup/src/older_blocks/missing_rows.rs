@@ -46,7 +46,8 @@ impl Ranges {
 /// # Errors
 /// Errors of the bucket.
 pub async fn publish(bucket: &Bucket, node: &str, ranges: &Ranges) -> Result<()> {
-    let (documents, name) = (Documents::open(bucket, StateKind::OlderBlocks), document_name(node));
+    let documents = Documents::open(bucket, StateKind::OlderBlocks);
+    let name = document_name(node);
     let content = serde_json::to_vec(ranges)
         .map_err(|error| Error::bug("cannot write the time ranges of missing data").with_source(error))?;
     documents.update(&name, |_| Ok(Edit::Replace(content.clone(), ()))).await
@@ -89,7 +90,8 @@ impl MissingRows {
     /// Creates a tracker for `bucket` that knows of no missing rows yet. `node` and `stores` are this node's name and stores.
     pub fn new(bucket: &Bucket, node: &str, stores: Vec<Arc<dyn Operate>>) -> Self {
         let documents = Documents::open(bucket, StateKind::OlderBlocks);
-        let (bucket, own_name) = (bucket.clone(), document_name(node));
+        let bucket = bucket.clone();
+        let own_name = document_name(node);
         Self { bucket, documents, own_name, stores, nodes: RwLock::default() }
     }
 

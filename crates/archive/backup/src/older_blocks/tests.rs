@@ -42,7 +42,8 @@ async fn write_rules(bucket: &Bucket, content: &str) {
 
 #[tokio::test]
 async fn a_disk_moves_into_an_object_store_once() {
-    let (folder, bucket) = (tempfile::tempdir().unwrap(), Bucket::memory());
+    let folder = tempfile::tempdir().unwrap();
+    let bucket = Bucket::memory();
     let local = store::folder_bucket(folder.path()).unwrap();
     for day in [3, 5, 4] {
         add(&local, Signal::Line, day * DAY_NS).await;
@@ -107,7 +108,8 @@ async fn a_copy_ends_for_other_nodes_after_the_bucket_has_lost_its_document() {
 
 #[tokio::test]
 async fn an_interrupted_copy_can_be_finished_by_hand() {
-    let (folder, bucket) = (tempfile::tempdir().unwrap(), Bucket::memory());
+    let folder = tempfile::tempdir().unwrap();
+    let bucket = Bucket::memory();
     let local = store::folder_bucket(folder.path()).unwrap();
     add(&local, Signal::Line, DAY_NS).await;
     let marker = Marker { target: bucket.address().to_owned(), node: "a".to_owned(), finished_ns: None };
@@ -126,7 +128,8 @@ async fn an_interrupted_copy_can_be_finished_by_hand() {
 
 #[tokio::test]
 async fn a_copy_that_resumes_under_another_host_name_ends_its_warning() {
-    let (folder, bucket) = (tempfile::tempdir().unwrap(), Bucket::memory());
+    let folder = tempfile::tempdir().unwrap();
+    let bucket = Bucket::memory();
     let local = store::folder_bucket(folder.path()).unwrap();
     add(&local, Signal::Line, DAY_NS).await;
     let marker = Marker { target: bucket.address().to_owned(), node: "a".to_owned(), finished_ns: None };
@@ -142,7 +145,8 @@ async fn a_copy_that_resumes_under_another_host_name_ends_its_warning() {
 
 #[tokio::test]
 async fn a_finished_copy_is_not_repeated_for_another_address() {
-    let (folder, bucket) = (tempfile::tempdir().unwrap(), Bucket::memory());
+    let folder = tempfile::tempdir().unwrap();
+    let bucket = Bucket::memory();
     let local = store::folder_bucket(folder.path()).unwrap();
     add(&local, Signal::Line, DAY_NS).await;
     for (finished_ns, is_copied) in [(None, true), (Some(1), false)] {
@@ -164,7 +168,8 @@ async fn an_unfinished_copy_is_not_reported_as_finished() {
 
 #[tokio::test]
 async fn a_server_without_a_local_storage_copies_nothing() {
-    let (folder, bucket) = (tempfile::tempdir().unwrap(), Bucket::memory());
+    let folder = tempfile::tempdir().unwrap();
+    let bucket = Bucket::memory();
     let find = async |folder: &Path| OlderBlocks::find(folder, &bucket, "a").await.unwrap().is_some();
     assert!(!find(&folder.path().join("bucket")).await);
     assert!(!folder.path().join("bucket").exists());
@@ -173,14 +178,17 @@ async fn a_server_without_a_local_storage_copies_nothing() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn rows_that_were_loaded_again_after_a_deletion_stay_visible() {
-    let (directory, bucket) = (tempfile::tempdir().unwrap(), Bucket::memory());
+    let directory = tempfile::tempdir().unwrap();
+    let bucket = Bucket::memory();
     for received_ns in [1, 2] {
         add(&bucket, Signal::Line, received_ns).await;
     }
     let mut config = Config::for_tests();
     config.common.path_prefix = directory.path().display().to_string();
-    let (limits, pool) = (config.limits_config.clone().fixed(), base::Pool::new(1).unwrap());
-    let (clock, registry) = (Clock::System, base::metrics::Registry::default());
+    let limits = config.limits_config.clone().fixed();
+    let pool = base::Pool::new(1).unwrap();
+    let clock = Clock::System;
+    let registry = base::metrics::Registry::default();
     let shared = store::SharedResources::new(Arc::new(config), bucket.clone(), limits, clock, registry, pool);
     let store = store::Store::open(Signal::Line, shared.clone()).await.unwrap();
     let mut view: Arc<dyn Select> = Arc::new(store.clone());

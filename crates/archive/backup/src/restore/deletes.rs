@@ -33,11 +33,13 @@ impl RequestRestore {
         let open = |bucket: &Bucket| {
             DeleteRequests::new(Documents::open(bucket, StateKind::DeleteRequests), storage.clock().clone())
         };
-        let (of_state, newest) = (open(state.documents()), open(state.newest_documents()));
+        let of_state = open(state.documents());
+        let newest = open(state.newest_documents());
         for requests in [&of_state, &newest] {
             requests.refresh().await.context("the delete requests in the backup cannot be read")?;
         }
-        let (recorded_ns, dry_run) = (state.recorded_ns(), options.dry_run);
+        let recorded_ns = state.recorded_ns();
+        let dry_run = options.dry_run;
         let (reopened, erasures) = Default::default();
         Ok(Self { of_state, newest, storage: open(storage), recorded_ns, dry_run, reopened, erasures })
     }
@@ -47,7 +49,8 @@ impl RequestRestore {
         self.storage.refresh().await?;
         let documents = with_documents.iter().map(|tenant| (tenant, RestoreScope::Documents));
         let blocks = with_blocks.iter().map(|tenant| (tenant, RestoreScope::DocumentsAndBlocks));
-        let (mut scopes, mut is_changed) = (BTreeMap::new(), false);
+        let mut scopes = BTreeMap::new();
+        let mut is_changed = false;
         scopes.extend(documents.chain(blocks));
         for (tenant, scope) in scopes {
             let of_state = self.of_state.saved(tenant, &self.newest).await?;

@@ -85,10 +85,12 @@ impl<'a> DocumentRestore<'a> {
         storage: &'a Bucket,
         options: &'a Options,
     ) -> Result<Self> {
-        let (mut items, tenant) = (Vec::new(), options.tenant.as_ref());
+        let mut items = Vec::new();
+        let tenant = options.tenant.as_ref();
         for kind in kinds(tenant) {
             let source = if is_access(kind) { newest } else { of_state };
-            let (saved, storage) = (Documents::open(source, kind), Documents::open(storage, kind));
+            let saved = Documents::open(source, kind);
+            let storage = Documents::open(storage, kind);
             let item = |name: String| {
                 let form = form_of(kind, &name).filter(|_| belongs_to(&name, tenant))?;
                 let owner = name.split('/').next().filter(|_| !is_access(kind));
@@ -113,7 +115,8 @@ impl<'a> DocumentRestore<'a> {
 
     /// Restores the documents of `step`. Returns whether any has changed.
     pub async fn restore(&mut self, step: Step, erasures: &Erasures) -> Result<bool> {
-        let (written_before, options) = (self.report.documents, self.options);
+        let written_before = self.report.documents;
+        let options = self.options;
         let writer = Writer { options, now_ns: self.storage.clock().now_ns() };
         let items: Vec<Item> = self.items.extract_if(.., |item| item.form.step == step).collect();
         let restore = |item: Item| async move {
@@ -279,7 +282,8 @@ impl Writer<'_> {
         present: Result<Option<Document>>,
         saved: &[u8],
     ) -> (Option<Vec<u8>>, ItemResult) {
-        let (layout, mut result) = (item.form.layout, ItemResult::default());
+        let layout = item.form.layout;
+        let mut result = ItemResult::default();
         let merge = Merge { form: &item.form, overwrite: self.options.overwrite, now_ns: self.now_ns };
         let saved_content = match layout.parse(saved) {
             Ok(content) => content,
@@ -314,7 +318,8 @@ impl Writer<'_> {
     /// dashboard, its document is created with the newest version in the saved history. Any other write adds
     /// one version.
     async fn restore_dashboard(self, item: &Item, saved: &[u8]) -> Result<ItemResult> {
-        let (history, layout) = (item.history(), forms::HISTORY.layout);
+        let history = item.history();
+        let layout = forms::HISTORY.layout;
         let parsed = history
             .read_saved(&[])
             .await?

@@ -15,8 +15,8 @@ fn processed(erasures: &[Erasure]) -> Vec<Erasure> {
 }
 
 pub fn from_acknowledgements(_: &str, content: &[u8], erasures: &[Erasure]) -> Result<Option<Vec<u8>>> {
-    let (saved, erasures): (Vec<Acknowledgement>, _) =
-        (serde_json::from_slice(content)?, processed(erasures));
+    let saved: Vec<Acknowledgement> = serde_json::from_slice(content)?;
+    let erasures = processed(erasures);
     let is_covered = |labels: &Labels| erasures.iter().any(|one| one.values.covers_labels(labels.as_ref()));
     let mut rest = saved.clone();
     for acknowledgement in &mut rest {

@@ -40,7 +40,8 @@ impl Merge<'_> {
         let positions = positions(&present.records);
         // A missing record is inserted after the record that precedes it in the backup. Slot `n` is before the present record
         // `n`.
-        let (mut slots, mut slot) = (vec![Vec::new(); present.records.len() + 1], 0);
+        let mut slots = vec![Vec::new(); present.records.len() + 1];
+        let mut slot = 0;
         for record in saved.records {
             let position = positions.get(&record.key).copied();
             slot = position.map_or(slot, |at| at + 1);
@@ -76,7 +77,8 @@ impl Merge<'_> {
         if present.text == saved.text {
             return None;
         }
-        let (present, saved) = (present.value(), saved.value());
+        let present = present.value();
+        let saved = saved.value();
         if present == saved || self.has_ended(&saved) {
             return None;
         }
@@ -106,7 +108,8 @@ impl Merge<'_> {
             return None;
         }
         if self.overwrite {
-            let (before, mut places) = (present.to_vec(), wanted.clone());
+            let before = present.to_vec();
+            let mut places = wanted.clone();
             places.sort_unstable();
             places.into_iter().zip(wanted).for_each(|(to, from)| present[to].clone_from(&before[from]));
         }

@@ -62,7 +62,8 @@ impl Identity {
             let find =
                 |pointer: &str| value.pointer(pointer).with_context(|| format!("a record lacks {pointer}"));
             let key = self.key.iter().map(|pointer| find(pointer).map(Value::to_string));
-            let (key, name) = (key.collect::<Result<Vec<_>>>()?.join(","), find(self.name)?);
+            let key = key.collect::<Result<Vec<_>>>()?.join(",");
+            let name = find(self.name)?;
             let name = name.as_str().map_or_else(|| name.to_string(), str::to_owned);
             Ok(Record { key, name, text: raw.get().to_owned(), ..Record::default() })
         };
@@ -72,7 +73,8 @@ impl Identity {
 
 impl Layout {
     pub fn parse(self, content: &[u8]) -> Result<Content> {
-        let (text, mut fields) = (std::str::from_utf8(content)?, Fields::new());
+        let text = std::str::from_utf8(content)?;
+        let mut fields = Fields::new();
         let members = || serde_json::from_str::<BTreeMap<String, &RawValue>>(text);
         let records = match self {
             Self::Whole if text.is_empty() => Vec::new(),

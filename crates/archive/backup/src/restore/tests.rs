@@ -146,7 +146,8 @@ async fn deleted_records_return_and_changed_ones_need_overwrite() {
 
 #[tokio::test]
 async fn rule_groups_keep_their_namespaces_and_owners() {
-    let (scene, path) = (Scene::new(), "rules/a/prometheus");
+    let scene = Scene::new();
+    let path = "rules/a/prometheus";
     let owned = include_str!("../../../../alerting/rules/src/store/golden/owner-v1.yaml");
     let (without_owner, _) = owned.split_once("  trefoil_owner").unwrap();
     scene.set(path, owned, "{other: [{name: g, rules: [{record: r, expr: up}]}]}").await;
@@ -160,7 +161,8 @@ async fn rule_groups_keep_their_namespaces_and_owners() {
 
 #[tokio::test]
 async fn the_order_of_ingest_rules_is_a_record_of_its_own() {
-    let (mut scene, path) = (Scene::new(), "ingest-rules/a");
+    let mut scene = Scene::new();
+    let path = "ingest-rules/a";
     let rules =
         |names: &str| json!({"rules": Vec::from_iter(names.split(' ').map(|name| json!({"name": name})))});
     scene.set(path, &rules("first parse mask"), &rules("mask new parse")).await;
@@ -173,7 +175,8 @@ async fn the_order_of_ingest_rules_is_a_record_of_its_own() {
 
 #[tokio::test]
 async fn only_silences_that_have_not_ended_return() {
-    let (mut scene, path) = (Scene::new(), "alerts/a/silences");
+    let mut scene = Scene::new();
+    let path = "alerts/a/silences";
     let silence = |id, year: u32| json!({"id": id, "endsAt": format!("{year}-06-01T00:00:00Z")});
     let saved = json!([silence("deleted", 2026), silence("over", 2025), silence("extended", 2025)]);
     scene.set(path, &saved, &json!([silence("deleted", 2025), silence("extended", 2026)])).await;
@@ -258,7 +261,9 @@ async fn revoked_tokens_and_ended_sessions_never_return() {
 
 #[tokio::test]
 async fn the_versions_of_a_dashboard_go_on() {
-    let (mut scene, dashboard, history) = (Scene::new(), "web/a/board/shop", "web/a/board-history/shop");
+    let mut scene = Scene::new();
+    let dashboard = "web/a/board/shop";
+    let history = "web/a/board-history/shop";
     let version = |number: u64| json!({"version": number, "content": {"title": number}});
     write(&scene.saved, dashboard, &json!({"title": 7})).await;
     write(&scene.saved, history, &json!([version(7), version(6)])).await;
@@ -276,7 +281,8 @@ async fn the_versions_of_a_dashboard_go_on() {
 
 #[tokio::test]
 async fn a_journal_is_merged_and_its_owner_goes_on() {
-    let (scene, path) = (Scene::new(), "alerts/a/covers");
+    let scene = Scene::new();
+    let path = "alerts/a/covers";
     let (documents, name) = open(&scene.storage, path);
     let collection = &tokio::sync::Mutex::new(Collection::new(documents.clone(), name, Frame::JSON_LIST));
     for id in ["b", "c"] {
@@ -324,7 +330,8 @@ async fn erased_values_do_not_return() {
     ];
     // Holders hide the values of an open request, and need them if it is cancelled.
     for (stage, remaining) in [(ErasureStage::Due, 0), (ErasureStage::Hidden, 4)] {
-        let (mut scene, tenant) = (Scene::new(), Tenant::new("a").unwrap());
+        let mut scene = Scene::new();
+        let tenant = Tenant::new("a").unwrap();
         let matchers = vec![Matcher::new("user", MatchOp::Equal, SECRET).unwrap()];
         let erasure =
             Erasure { stage, ..Erasure::of_streams(tenant.clone(), Signal::Sample, matchers, NOW_NS) };

@@ -76,7 +76,8 @@ impl Destination {
 
     /// The settings of the bucket at `url`.
     pub(crate) fn store_at(url: &str, config: &Config) -> Result<StorageConfig> {
-        let (own, storage) = (&config.trefoil.backup, &config.common.storage);
+        let own = &config.trefoil.backup;
+        let storage = &config.common.storage;
         if [&own.s3.bucketnames, &own.azure.container_name, &own.gcs.bucket_name]
             .iter()
             .any(|name| !name.is_empty())
@@ -86,11 +87,9 @@ impl Destination {
                  s3://BUCKET/PREFIX"
             );
         }
-        let (s3, azure, gcs) = (
-            own_or(&own.s3, &storage.s3),
-            own_or(&own.azure, &storage.azure),
-            own_or(&own.gcs, &storage.gcs),
-        );
+        let s3 = own_or(&own.s3, &storage.s3);
+        let azure = own_or(&own.azure, &storage.azure);
+        let gcs = own_or(&own.gcs, &storage.gcs);
         // The URL may hold a secret, so the error does not repeat it.
         StorageConfig { s3, azure, gcs, ..StorageConfig::default() }.at_url(url).context(
             "the destination of a backup must be a folder, s3://BUCKET/PREFIX, gs://BUCKET/PREFIX or azure://CONTAINER/PREFIX; its \
@@ -269,7 +268,8 @@ impl BucketStates {
         let mut ids: Vec<StateId> =
             self.states.folders().await?.iter().filter_map(|name| name.parse().ok()).collect();
         ids.sort_unstable();
-        let (mut states, mut remains) = (Vec::new(), Vec::new());
+        let mut states = Vec::new();
+        let mut remains = Vec::new();
         for id in ids {
             match self.states.size(&record_name(id)).await {
                 Ok(_) => states.push(id),

@@ -99,10 +99,12 @@ async fn for_each<F: Future<Output = base::Result<()>>>(
 
 /// Makes the documents in `to` exactly match those in `from`. Each argument is a local bucket together with its directory.
 pub async fn mirror(from: (&Bucket, &Path), to: (&Bucket, &Path)) -> Result<()> {
-    let (wanted, mut others) = (objects(from.0).await?, objects(to.0).await?);
+    let wanted = objects(from.0).await?;
+    let mut others = objects(to.0).await?;
     let names: BTreeSet<&String> = wanted.iter().collect();
     others.retain(|name| !names.contains(name) && !name.starts_with(FORMAT_FOLDER));
-    let (from, to) = (from.1.to_owned(), to.1.to_owned());
+    let from = from.1.to_owned();
+    let to = to.1.to_owned();
     base::task::run_blocking(move || {
         files::link(&from, &to, &wanted)?.sync()?;
         files::remove(&to, &others)

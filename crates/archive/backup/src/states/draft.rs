@@ -32,7 +32,8 @@ impl Draft {
             Place::Bucket(bucket) => bucket,
         };
         let id = bucket.clean().await?;
-        let (documents, mut first_objects) = (destination.documents(id)?, Vec::new());
+        let documents = destination.documents(id)?;
+        let mut first_objects = Vec::new();
         if let Some(base) = base {
             let base = destination.documents(base)?;
             first_objects = documents::objects(&base).await?;
@@ -47,7 +48,8 @@ impl Draft {
             Some(base) => documents::objects(&folder.bucket(base)?).await?,
             None => Vec::new(),
         };
-        let (unfinished, names) = (folder.unfinished(), first_objects.clone());
+        let unfinished = folder.unfinished();
+        let names = first_objects.clone();
         let unsynced = base::task::run_blocking(move || {
             files::remove_folder(&unfinished)?;
             files::link(&base.unwrap_or_default(), &unfinished.join(DOCUMENTS), &names)

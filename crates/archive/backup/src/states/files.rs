@@ -35,7 +35,8 @@ pub fn unless_absent<T>(result: io::Result<T>) -> io::Result<Option<T>> {
 pub fn link(from: &Path, to: &Path, names: &[String]) -> Result<UnsyncedFolders> {
     let mut changed = UnsyncedFolders::default();
     for name in names {
-        let (source, target) = (from.join(name), to.join(name));
+        let source = from.join(name);
+        let target = to.join(name);
         let failure = || {
             format!(
                 "cannot link {} to {}; the user must own the files of the backup, and their file system must have hard links",
@@ -79,7 +80,8 @@ pub fn make_private(path: &Path) -> bool {
 
 /// Like [`make_private`], for `path` and all below it.
 pub fn make_tree_private(path: &Path) -> bool {
-    let (mut is_private, mut folders) = (make_private(path), vec![path.to_owned()]);
+    let mut is_private = make_private(path);
+    let mut folders = vec![path.to_owned()];
     while let Some(folder) = folders.pop() {
         for entry in fs::read_dir(folder).into_iter().flatten().flatten() {
             is_private &= make_private(&entry.path());

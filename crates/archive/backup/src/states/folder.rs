@@ -118,7 +118,8 @@ impl Folder {
 
     /// The states, oldest first.
     pub fn ids(&self) -> Result<Vec<StateId>> {
-        let (path, mut ids) = (self.path.join(STATES), Vec::new());
+        let path = self.path.join(STATES);
+        let mut ids = Vec::new();
         let failure = || format!("cannot list {}", path.display());
         for entry in unless_absent(fs::read_dir(&path)).with_context(failure)?.into_iter().flatten() {
             let name = entry.with_context(failure)?.file_name();
@@ -140,7 +141,8 @@ impl Folder {
 
     /// The blocks that the catalogues in the folder itself list.
     pub async fn listed_blocks(&self) -> Result<Vec<BlockMeta>> {
-        let (bucket, mut blocks) = (self.bucket(&self.path)?, Vec::new());
+        let bucket = self.bucket(&self.path)?;
+        let mut blocks = Vec::new();
         for signal in Signal::ALL {
             blocks.extend(store::read_block_list(&bucket, signal).await?);
         }

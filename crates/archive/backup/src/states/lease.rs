@@ -57,7 +57,8 @@ impl<'a> Lease<'a> {
     async fn take(locks: &'a Bucket, owner: Option<&str>) -> Result<Self> {
         let plain = |owner: &str| owner.replace(|c: char| !c.is_ascii_alphanumeric(), "-");
         let owner = format!("{}.", owner.map_or_else(random_text, plain));
-        let (mut lease, mut first_seen) = (Self { locks, owner, name: String::new() }, HashMap::new());
+        let mut lease = Self { locks, owner, name: String::new() };
+        let mut first_seen = HashMap::new();
         loop {
             let mut live = HashMap::new();
             for object in locks.list("").await? {
@@ -126,7 +127,8 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn one_process_works_at_a_time_however_long_it_takes() {
-        let (locks, working) = (Bucket::memory(), Cell::new(0));
+        let locks = Bucket::memory();
+        let working = Cell::new(0);
         let run = || {
             with_lease(&locks, None, async {
                 assert_eq!(working.replace(1), 0);
@@ -142,7 +144,8 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn the_lock_of_a_dead_process_expires_unless_its_owner_returns() {
         for (owner, waits) in [("node-1", false), ("node-2", true)] {
-            let (locks, started) = (Bucket::memory(), Instant::now());
+            let locks = Bucket::memory();
+            let started = Instant::now();
             Lease::take(&locks, Some("node-1")).await.unwrap();
             with_lease(&locks, Some(owner), async { Ok(()) }).await.unwrap();
             assert_eq!(started.elapsed() >= EXPIRY, waits);

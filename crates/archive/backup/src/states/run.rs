@@ -131,18 +131,21 @@ async fn add_state(
     options: &RunOptions,
     on_progress: &mut (dyn FnMut(Signal, u64, u64) + Send),
 ) -> Result<BackupOutcome> {
-    let (folder, tenant) = (destination.as_folder(), options.tenant.as_ref());
+    let folder = destination.as_folder();
+    let tenant = options.tenant.as_ref();
     let found_state = match folder {
         Some(folder) => keep_found_content(folder, storage).await?,
         None => None,
     };
-    let (before, installation) = (destination.newest().await?, stored_id(storage).await?);
+    let before = destination.newest().await?;
+    let installation = stored_id(storage).await?;
     let (flushed_ns, lost_disks) = judge_disks(storage, options.flushed_ns, installation.is_some()).await?;
     let draft = Draft::begin(destination, before.as_ref().map(|(id, _)| *id)).await?;
     copy_version(storage, &draft.documents, false).await?;
     let CopiedData { live, listed_ns, documents } =
         copy(storage, &destination.blocks()?, &draft.documents, tenant, on_progress).await?;
-    let (blocks, lost) = (live.stats, live.lost.clone());
+    let blocks = live.stats;
+    let lost = live.lost.clone();
     let record = next_record(before.as_ref().map(|(_, record)| record), live, tenant, listed_ns);
     let host_files = options.host_files.clone().filter(|_| tenant.is_none());
     let host_files = host_files.or_else(|| before.as_ref()?.1.host_files.clone());
@@ -194,7 +197,8 @@ async fn judge_disks(
     flushed_ns: Option<i64>,
     lists_disks: bool,
 ) -> Result<(Option<i64>, BTreeSet<String>)> {
-    let (list, read_ns) = (DiskList::new(storage.clone(), storage.clock().clone()), storage.clock().now_ns());
+    let list = DiskList::new(storage.clone(), storage.clock().clone());
+    let read_ns = storage.clock().now_ns();
     let disks: Vec<Disk> = list.read().await?;
     let lost: BTreeSet<String> =
         disks.iter().filter(|disk| list.is_reported_lost(disk)).map(|disk| disk.node.to_string()).collect();
@@ -208,7 +212,9 @@ async fn judge_disks(
 /// earlier release or a server may have written there. Returns `None` if there is nothing to save, because
 /// the bucket is empty or existing states list all its blocks.
 async fn keep_found_content(folder: &Folder, storage: &Bucket) -> Result<Option<StateId>> {
-    let (root, listed, ids) = (folder.bucket(&folder.path)?, folder.listed_blocks().await?, folder.ids()?);
+    let root = folder.bucket(&folder.path)?;
+    let listed = folder.listed_blocks().await?;
+    let ids = folder.ids()?;
     let mut unknown: HashSet<&str> = listed.iter().map(|meta| meta.name.as_str()).collect();
     for id in ids.iter().rev() {
         if unknown.is_empty() {
@@ -260,8 +266,8 @@ async fn copy(
             messages::no_blocks(storage.address(), tenant)
         );
     }
-    let (sampling, mut copied) =
-        (Documents::open(storage, StateKind::SamplingProgress), CopiedData::default());
+    let sampling = Documents::open(storage, StateKind::SamplingProgress);
+    let mut copied = CopiedData::default();
     for _ in 0..ROUNDS_MAX {
         copied.listed_ns = storage.clock().now_ns();
         let progress = sampling.versions("").await?;
@@ -319,10 +325,12 @@ fn next_record(
 /// Publishes the state `id` as an ordinary bucket at the root of the folder. If this is interrupted, the next run completes it. Returns
 /// whether only the owner can read the files.
 async fn publish(folder: &Folder, id: StateId, record: &Record) -> Result<bool> {
-    let (states, catalogue) = (folder.states(), folder.path.join("catalogue"));
+    let states = folder.states();
+    let catalogue = folder.path.join("catalogue");
     // The published files are hard links to the files of the states, so they share their permissions.
     let is_private = base::task::run_blocking(move || files::make_tree_private(&states)).await;
-    let (root, path) = (folder.bucket(&folder.path)?, folder.documents(id));
+    let root = folder.bucket(&folder.path)?;
+    let path = folder.documents(id);
     // The format version and the delete requests must be there before the blocks.
     documents::mirror((&folder.bucket(&path)?, &path), (&root, &folder.path)).await?;
     link_blocks(folder.blocks(), folder.path.clone(), &record.blocks).await?;

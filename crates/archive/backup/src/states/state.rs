@@ -160,7 +160,8 @@ impl State {
     /// # Errors
     /// A destination that is no backup, an unknown state, and a damaged record.
     pub async fn open(destination: &Destination, id: Option<&str>, tenant: Option<&Tenant>) -> Result<Self> {
-        let (ids, folder) = (destination.ids().await?, destination.as_folder());
+        let ids = destination.ids().await?;
+        let folder = destination.as_folder();
         if ids.is_empty() && folder.is_some_and(|folder| !folder.path.join("catalogue").is_dir()) {
             bail!("{destination} is no backup: it has no catalogue. `trefoil backup` makes one");
         }
@@ -224,7 +225,8 @@ impl State {
     }
 
     async fn unrecorded(folder: &Folder, tenant: Option<&Tenant>) -> Result<Self> {
-        let (root, blocks) = (folder.bucket(&folder.path)?, folder.listed_blocks().await?);
+        let root = folder.bucket(&folder.path)?;
+        let blocks = folder.listed_blocks().await?;
         let installation = stored_id(&root).await?;
         Ok(Self {
             place: folder.path.display().to_string(),
@@ -293,7 +295,8 @@ impl State {
             omissions: self.omissions.clone(),
             ..RestoredBlocks::default()
         };
-        let (mut damaged, mut tenants) = (Vec::new(), BTreeSet::new());
+        let mut damaged = Vec::new();
+        let mut tenants = BTreeSet::new();
         let requests =
             DeleteRequests::new(Documents::open(storage, StateKind::DeleteRequests), storage.clock().clone());
         for signal in Signal::ALL {

@@ -54,7 +54,8 @@ async fn numbers(bucket: &Bucket) -> Vec<i64> {
 }
 
 async fn write_rules(bucket: &Bucket, owner: &str, content: &str) {
-    let (rules, name) = (Documents::open(bucket, StateKind::RuleGroups), format!("{owner}/loki"));
+    let rules = Documents::open(bucket, StateKind::RuleGroups);
+    let name = format!("{owner}/loki");
     rules.update(&name, |_| Ok(Edit::Replace(content.into(), ()))).await.unwrap();
 }
 
@@ -126,7 +127,8 @@ impl Setup {
 
     /// Whether a file of the backup has `text` in its name or content.
     async fn has(&self, text: &str) -> bool {
-        let (root, mut has) = (self.root(), false);
+        let root = self.root();
+        let mut has = false;
         for object in root.list("").await.unwrap() {
             has |= object.name.contains(text);
             has |= object.name.contains("rules")
@@ -148,7 +150,8 @@ fn says(texts: &[String], part: &str) -> bool {
 async fn each_state_is_restored_as_it_was_until_it_is_pruned() {
     let setup = Setup::new();
     let storage = &setup.storage;
-    let (raw, _) = (add(storage, "acme", 1, &[]).await, add(storage, "acme", 2, &[]).await);
+    let raw = add(storage, "acme", 1, &[]).await;
+    let _ = add(storage, "acme", 2, &[]).await;
     write_rules(storage, "acme", "secret").await;
     write_rules(storage, "gone", "removed outright").await;
     assert_eq!(setup.back_up(None).await.state, 1);
@@ -183,7 +186,8 @@ async fn each_state_is_restored_as_it_was_until_it_is_pruned() {
 #[tokio::test]
 async fn runs_for_tenants_share_a_folder_and_wait_for_each_other() {
     let setup = Setup::new();
-    let (blue, red) = (add(&setup.storage, "blue", 1, &[]).await, add(&setup.storage, "red", 2, &[]).await);
+    let blue = add(&setup.storage, "blue", 1, &[]).await;
+    let red = add(&setup.storage, "red", 2, &[]).await;
     write_rules(&setup.storage, "red", "first").await;
     let (one, other) = tokio::join!(setup.back_up(Some("blue")), setup.back_up(Some("red")));
     assert_eq!((one.state + other.state, setup.restore(None).await.0), (3, vec![1, 2]));
@@ -196,8 +200,8 @@ async fn runs_for_tenants_share_a_folder_and_wait_for_each_other() {
     assert_eq!((setup.restore(None).await.0, numbers(&setup.root()).await), (vec![2, 3], vec![2, 3]));
     assert_eq!(rules(setup.open(None).await.documents(), "red").await.unwrap(), "first");
 
-    let (target, state) =
-        (Bucket::memory(), State::open(&setup.destination, None, Some(&tenant("red"))).await.unwrap());
+    let target = Bucket::memory();
+    let state = State::open(&setup.destination, None, Some(&tenant("red"))).await.unwrap();
     let restored = state.restore_blocks(&target, false, &mut |_, _, _| {}).await.unwrap();
     assert_eq!(restored.tenants, [tenant("red")]);
     let last_run_ns = list_states(&setup.destination, None).await.unwrap()[0].created_ns;
@@ -250,8 +254,8 @@ async fn an_incomplete_state_is_restored_only_on_request() {
     let setup = Setup::new();
     let raw = add(&setup.storage, "acme", 1, &[]).await;
     setup.back_up(None).await;
-    let (lost, _) =
-        (add(&setup.storage, "acme", 2, &[&raw]).await, add(&setup.storage, "acme", 3, &[]).await);
+    let lost = add(&setup.storage, "acme", 2, &[&raw]).await;
+    let _ = add(&setup.storage, "acme", 3, &[]).await;
     setup.storage.delete(&lost.name).await.unwrap();
     assert_eq!(setup.back_up(None).await.lost, std::slice::from_ref(&lost));
     assert_eq!(
@@ -331,8 +335,8 @@ fn the_golden_record_stays_readable_and_no_name_leads_out_of_the_folder() {
 #[tokio::test]
 async fn spans_stay_out_of_a_window_that_the_sampler_has_weighted() {
     let add_span = async |bucket: &Bucket, trace: u8, trace_state: &str| {
-        let (mut span, mut body) =
-            (model::span::Span { trace_id: [trace; 16], ..Default::default() }, Vec::new());
+        let mut span = model::span::Span { trace_id: [trace; 16], ..Default::default() };
+        let mut body = Vec::new();
         span.details.trace_state = trace_state.to_owned();
         span.encode_body(&mut body);
         let rows = RowColumns::from_rows([RowRef { ts_ns: 0, body: &body, metadata: LabelsRef::EMPTY }]);
@@ -358,7 +362,8 @@ async fn spans_stay_out_of_a_window_that_the_sampler_has_weighted() {
 async fn states_in_a_bucket_are_restored_as_they_were_until_they_are_pruned() {
     let bucket = Bucket::memory();
     let setup = Setup::in_bucket(&bucket);
-    let (raw, _) = (add(&setup.storage, "acme", 1, &[]).await, add(&setup.storage, "red", 2, &[]).await);
+    let raw = add(&setup.storage, "acme", 1, &[]).await;
+    let _ = add(&setup.storage, "red", 2, &[]).await;
     write_rules(&setup.storage, "acme", "secret").await;
     write_rules(&setup.storage, "red", "first").await;
     assert_eq!((setup.back_up(None).await.state, setup.back_up(None).await.is_new), (1, false));
@@ -384,7 +389,8 @@ async fn states_in_a_bucket_are_restored_as_they_were_until_they_are_pruned() {
 
 #[tokio::test(start_paused = true)]
 async fn failures_of_the_bucket_leave_only_whole_states() {
-    let (bucket, mut failures) = (Bucket::memory(), 0);
+    let bucket = Bucket::memory();
+    let mut failures = 0;
     let setup = Setup::in_bucket(&bucket);
     let mut last = add(&setup.storage, "acme", 0, &[]).await;
     setup.back_up_flushed(Some(0)).await;
@@ -402,7 +408,8 @@ async fn failures_of_the_bucket_leave_only_whole_states() {
         };
         failures += u32::from(tokio::time::timeout(Duration::from_secs(3), run).await.is_err());
         for state in list_states(&setup.destination, None).await.unwrap() {
-            let (id, number) = (state.id.to_string(), state.complete_until_ns.unwrap());
+            let id = state.id.to_string();
+            let number = state.complete_until_ns.unwrap();
             assert_eq!(setup.restore(Some(&id)).await.0, [number]);
             let saved = rules(setup.open(Some(&id)).await.documents(), "acme").await;
             assert_eq!(saved, (number > 0).then(|| number.to_string()));

@@ -92,7 +92,8 @@ pub async fn revisions(bucket: &Bucket, tenant: &Tenant, signal: Signal) -> Resu
     let mut days = BTreeMap::<Day, Revision>::new();
     for object in bucket.list(&state_folder(tenant, signal)).await? {
         let mut names = object.name.rsplit('/');
-        let (is_done, folder) = (names.next() == Some(DONE), names.next().unwrap_or_default());
+        let is_done = names.next() == Some(DONE);
+        let folder = names.next().unwrap_or_default();
         let (day, number) = folder.split_once('.').unwrap_or((folder, "0"));
         let Some((day, number)) = Day::parse(day).zip(number.parse().ok()) else { continue };
         let found = Revision { number, is_finished: is_done };
@@ -223,7 +224,8 @@ impl<'a> DayFolder<'a> {
         let lease = export.scope.memory.lease(0)?;
         let mut staging =
             Staging { folder: self, export, attempt: &attempt, files: 0, file: Vec::new(), groups: 0, lease };
-        let (result, files) = (export.write(&mut staging).await, staging.files);
+        let result = export.write(&mut staging).await;
+        let files = staging.files;
         if let Err(error) = result {
             for file in 0..files {
                 // Staged files that cannot be deleted now are deleted when the day is complete.
@@ -233,7 +235,8 @@ impl<'a> DayFolder<'a> {
             }
             return Err(error);
         }
-        let (rows, warnings) = (export.progress.rows(), Vec::from_iter(warning()));
+        let rows = export.progress.rows();
+        let warnings = Vec::from_iter(warning());
         let manifest = Manifest { attempt, files, rows, warnings, received_ns: self.received_ns };
         serde_json::to_vec(&manifest)
             .map(Bytes::from)

@@ -61,8 +61,9 @@ impl Settings {
         if first_day.is_none() && !export.from.is_empty() {
             return Err(invalid("from", format!("{:?} is not a date such as 2026-03-01", export.from)));
         }
-        let (delay, check_interval, has_retention) =
-            (export.delay, export.check_interval, config.compactor.retention_enabled);
+        let delay = export.delay;
+        let check_interval = export.check_interval;
+        let has_retention = config.compactor.retention_enabled;
         if check_interval.ns() < SECOND_NS {
             return Err(invalid("check_interval", format!("{check_interval} is too short; set at least 1s")));
         }
@@ -71,7 +72,8 @@ impl Settings {
         }
         let age = Period(DAY_NS.saturating_add(delay.ns()).saturating_add(check_interval.ns()));
         for signal in signals.iter().filter(|_| has_retention) {
-            let (period, name) = (config.limits_config.retention(*signal), signal.name());
+            let period = config.limits_config.retention(*signal);
+            let name = signal.name();
             if !period.is_zero() && period.ns() < age.ns() {
                 let fix = "raise the retention period, shorten the delay, or leave them out of signals";
                 return Err(invalid(

@@ -87,7 +87,8 @@ async fn success(bucket: &Bucket, day: i64) -> Option<serde_json::Value> {
 
 #[tokio::test]
 async fn days_wait_for_the_delay_and_are_caught_up_once() {
-    let (store, bucket) = (MemoryStore::new(), Bucket::memory());
+    let store = MemoryStore::new();
+    let bucket = Bucket::memory();
     for day in 0..5 {
         add_lines(&store, day * DAY_NS, 10).await;
     }
@@ -114,7 +115,8 @@ async fn days_wait_for_the_delay_and_are_caught_up_once() {
 
 #[tokio::test]
 async fn under_retention_by_size_only_the_oldest_day_has_a_warning() {
-    let (store, bucket) = (MemoryStore::new(), Bucket::memory());
+    let store = MemoryStore::new();
+    let bucket = Bucket::memory();
     for day in 1..3 {
         add_lines(&store, day * DAY_NS, 10).await;
     }
@@ -144,7 +146,8 @@ fn a_day_has_a_warning_exactly_if_its_rows_may_have_changed_by_age() {
 
 #[tokio::test]
 async fn finished_days_are_listed_again_only_when_another_day_is_due() {
-    let (store, bucket) = (MemoryStore::new(), Bucket::memory());
+    let store = MemoryStore::new();
+    let bucket = Bucket::memory();
     add_lines(&store, 0, 10).await;
     let node = node(store, &bucket, 30);
     node.check().await;
@@ -163,7 +166,8 @@ async fn finished_days_are_listed_again_only_when_another_day_is_due() {
 
 #[tokio::test(start_paused = true)]
 async fn a_day_with_missing_data_is_reported_and_not_published() {
-    let (store, bucket) = (MemoryStore::new(), Bucket::memory());
+    let store = MemoryStore::new();
+    let bucket = Bucket::memory();
     add_lines(&store, 0, 400).await;
     let next_day = add_lines(&store, DAY_NS, 4).await;
     bucket.put("_trefoil/first_day", "1970-01-01".into()).await.unwrap();
@@ -207,7 +211,8 @@ async fn crashes_and_competing_nodes_publish_each_line_once() {
 
 #[tokio::test]
 async fn late_lines_replace_the_files_of_their_day_unless_retention_may_have_begun() {
-    let (store, bucket) = (MemoryStore::new(), Bucket::memory());
+    let store = MemoryStore::new();
+    let bucket = Bucket::memory();
     let names =
         async || Vec::from_iter(bucket.list(&folder(0)).await.unwrap().into_iter().map(|object| object.name));
     add_lines(&store, 0, 10).await;
@@ -231,9 +236,11 @@ async fn late_lines_replace_the_files_of_their_day_unless_retention_may_have_beg
 
 #[tokio::test(start_paused = true)]
 async fn crashes_and_competing_nodes_replace_each_line_once() {
-    let (first, whole) = (MemoryStore::new(), MemoryStore::new());
+    let first = MemoryStore::new();
+    let whole = MemoryStore::new();
     add_lines(&first, 0, 3).await;
-    let (expected, latency) = (add_lines(&whole, 0, 5).await, Period::seconds(1));
+    let expected = add_lines(&whole, 0, 5).await;
+    let latency = Period::seconds(1);
     let faults = FaultInjectionConfig { hang_percent: 100, hang: latency, ..FaultInjectionConfig::default() };
     for (requests, crashes) in (0..30).flat_map(|requests| [(requests, true), (requests, false)]) {
         let bucket = Bucket::faulty_memory(&faults, 0);
@@ -256,7 +263,9 @@ async fn crashes_and_competing_nodes_replace_each_line_once() {
 
 #[tokio::test]
 async fn a_named_tenant_is_exported_only_when_it_has_data() {
-    let (store, bucket, tenant) = (MemoryStore::new(), Bucket::memory(), Tenant::new("acme").unwrap());
+    let store = MemoryStore::new();
+    let bucket = Bucket::memory();
+    let tenant = Tenant::new("acme").unwrap();
     let settings = Settings::new(&config(json!({"tenants": ["acme"]}))).unwrap().unwrap();
     let node = DailyExport { settings, ..node(store.clone(), &bucket, 30) };
     let state = async || {
@@ -269,8 +278,8 @@ async fn a_named_tenant_is_exported_only_when_it_has_data() {
     };
     node.check().await;
     assert_eq!(state().await, (0, 1.0, 1.0));
-    let (mut batch, labels) =
-        (BatchBuilder::new(tenant, Signal::Line, 0), Labels::from_pairs([("app", "shop")]));
+    let mut batch = BatchBuilder::new(tenant, Signal::Line, 0);
+    let labels = Labels::from_pairs([("app", "shop")]);
     batch.add_rows(labels.as_ref(), [RowRef { ts_ns: DAY_NS, body: b"next day", metadata: labels.as_ref() }]);
     store.append(batch.build()).await.unwrap();
     node.check().await;
@@ -279,7 +288,8 @@ async fn a_named_tenant_is_exported_only_when_it_has_data() {
 
 #[tokio::test]
 async fn a_stored_manifest_is_published() {
-    let (bucket, manifest) = (Bucket::memory(), r#"{"attempt":"1a","files":1,"rows":7,"warnings":[]}"#);
+    let bucket = Bucket::memory();
+    let manifest = r#"{"attempt":"1a","files":1,"rows":7,"warnings":[]}"#;
     for (name, content) in [("manifest", manifest), ("staged-1a-0", "file")] {
         bucket.put(&format!("_trefoil/logs/fake/1970-01-01/{name}"), content.into()).await.unwrap();
     }

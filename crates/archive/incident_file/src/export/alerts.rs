@@ -102,7 +102,8 @@ impl FiringTimes {
                 .push(format!("{ALERTS_MAX} of {count} alerts are listed; the metric ALERTS has all"));
         }
         let alerts = found.into_iter().take(ALERTS_MAX).map(|(start_ns, end_ns, labels)| {
-            let (start_ms, end_ms) = (start_ns / MS_NS, end_ns.map(|end_ns| end_ns / MS_NS));
+            let start_ms = start_ns / MS_NS;
+            let end_ms = end_ns.map(|end_ns| end_ns / MS_NS);
             let mut alert = Alert { start_ms, end_ms, ..described(&labels, rules, end_ns.is_none()) };
             let period = (labels.clone(), start_ns)..=(labels, end_ns.unwrap_or(range.end_ns));
             // Use the first history line of this period, unless it only refers to evidence that the active
@@ -132,7 +133,8 @@ impl FiringTimes {
 /// sample if a gap longer than `PAUSE_NS` follows.
 fn periods(times: &[(i64, bool)], end_ns: i64) -> Vec<(i64, Option<i64>)> {
     // `open` holds the first and the latest sample time of the current period.
-    let (mut periods, mut open) = (Vec::new(), None);
+    let mut periods = Vec::new();
+    let mut open = None;
     for &(ts_ns, fires) in times {
         open = match open {
             Some((start_ns, last_ns)) if ts_ns - last_ns > PAUSE_NS => {

@@ -74,8 +74,10 @@ impl BlockWriter {
         if self.pending.is_empty() {
             return Ok(());
         }
-        let (runs, redactor) = (std::mem::take(&mut self.pending), self.redactor.clone());
-        let (encoder, received_ns) = (self.encoder, self.received_ns);
+        let runs = std::mem::take(&mut self.pending);
+        let redactor = self.redactor.clone();
+        let encoder = self.encoder;
+        let received_ns = self.received_ns;
         let encode = move || {
             let streams = by_stream(signal, runs, redactor.as_deref())?;
             // The encoder reserves much more than a small block takes.

@@ -130,7 +130,8 @@ async fn a_file_has_exactly_the_rows_of_its_tenant_range_and_services() {
         (&["cart"], START_NS - MINUTE_NS),
     ];
     for (seed, (services, oldest_ns)) in (1..).zip(cases) {
-        let (store, all) = (MemoryStore::new(), random_rows(seed));
+        let store = MemoryStore::new();
+        let all = random_rows(seed);
         for (own, other) in all.iter().zip(random_rows(seed + 100)) {
             add(&store, "acme", own).await;
             add(&store, "other", &other).await;
@@ -147,15 +148,18 @@ async fn a_file_has_exactly_the_rows_of_its_tenant_range_and_services() {
 
 #[tokio::test]
 async fn failed_traces_bring_the_lines_of_other_services() {
-    let (store, ts_ns) = (MemoryStore::new(), START_NS + MINUTE_NS);
+    let store = MemoryStore::new();
+    let ts_ns = START_NS + MINUTE_NS;
     let mut expected = Vec::new();
     for (digit, service, status) in [(1, "cart", 2), (2, "cart", 0), (3, "bank", 2)] {
-        let (trace_id, mut body) = ([digit; 16], Vec::new());
+        let trace_id = [digit; 16];
+        let mut body = Vec::new();
         Span { trace_id, status, ..Span::default() }.encode_body(&mut body);
         add(&store, "acme", &(2, Labels::from_pairs([("resource.service.name", service)]), ts_ns, body))
             .await;
         let id = base::hex::encode(&trace_id);
-        let (cart, bank) = (("service_name", "cart"), ("service_name", "bank"));
+        let cart = ("service_name", "cart");
+        let bank = ("service_name", "bank");
         let lines = [
             (Labels::from_pairs([cart]), format!("trace_id={id}")),
             (Labels::from_pairs([bank]), format!("refused [{id}]")),

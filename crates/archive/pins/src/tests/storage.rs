@@ -19,7 +19,8 @@ async fn erasure(query: &str, start_ms: i64, end_ms: i64) -> Erasure {
 
 #[tokio::test]
 async fn many_pins_are_a_journal_that_reads_as_one_list_until_the_tenant_is_removed() {
-    let (setup, tenant) = (Setup::new(1000), Tenant::single());
+    let setup = Setup::new(1000);
+    let tenant = Tenant::single();
     let other = PinStore::new(Documents::open(&setup.bucket.reconnect(), StateKind::Pins));
     let mut expected = Vec::new();
     for step in 0..100 {
@@ -89,7 +90,8 @@ async fn a_deletion_takes_its_values_from_the_pins_of_alerts() {
         (of_trace.as_str(), NOW_MS, without("traceIds", json!([]))),
         (r#"{job="anna"}"#, month_ago_ms, subjects.clone()),
     ] {
-        let (setup, erasure) = (Setup::new(1000), erasure(query, month_ago_ms - 1000, end_ms).await);
+        let setup = Setup::new(1000);
+        let erasure = erasure(query, month_ago_ms - 1000, end_ms).await;
         let of_alert = setup.add(Pin { alert: "Locked".to_owned(), ..pin(subjects.clone()) }).await.unwrap();
         let listed = without_deleted_values(vec![Arc::new(of_alert.clone())], std::slice::from_ref(&erasure));
         setup.service.erase(&Erasure { stage: ErasureStage::Hidden, ..erasure.clone() }).await.unwrap();

@@ -35,7 +35,8 @@ fn a_part_counts_in_the_whole_in_steps() {
     let busy = Refusal { kind: ErrorKind::Unavailable, advice: "ask again later" };
     let whole = ByteBudget::with_refusal("server", 3 * STEP_BYTES as u64, busy);
     let part = |limit_bytes| whole.part("query", limit_bytes, Refusal::default());
-    let (one, other) = (part(u64::MAX), part(100));
+    let one = part(u64::MAX);
+    let other = part(100);
     let mut lease = one.lease(1).unwrap();
     assert_eq!((one.used_bytes(), whole.used_bytes()), (1, STEP_BYTES as u64));
     lease.grow(STEP_BYTES as u64).unwrap();

@@ -24,7 +24,8 @@ impl Registry {
     /// Renders `twins` in Prometheus' text format. A twin is left out if its source metric has no values, or if a metric with its
     /// name is already registered.
     pub fn render_twins(&self, twins: &[Twin]) -> String {
-        let (mut out, families) = (String::new(), self.0.read());
+        let mut out = String::new();
+        let families = self.0.read();
         for twin in twins.iter().filter(|twin| !families.contains_key(twin.name)) {
             let Some((metric, family)) = families.get(twin.of) else { continue };
             let position = |label: &str| metric.labels.iter().position(|other| *other == label);

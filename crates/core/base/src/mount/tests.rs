@@ -21,7 +21,8 @@ fn local_and_other_file_systems_give_their_usage_or_their_error() {
 
 #[test]
 fn a_mount_that_hangs_is_not_asked_again_until_it_answers() {
-    let (path, (resume, resumed)) = (Path::new("hung"), mpsc::channel::<()>());
+    let path = Path::new("hung");
+    let (resume, resumed) = mpsc::channel::<()>();
     let first = ask(path, Duration::from_millis(10), move |_| resumed.recv().map_err(io::Error::other));
     assert_eq!(first.unwrap_err().kind(), io::ErrorKind::TimedOut);
     assert_eq!(ask(path, LONG, |_| Ok(2)).unwrap_err().kind(), io::ErrorKind::TimedOut);
@@ -36,7 +37,8 @@ fn a_mount_that_hangs_is_not_asked_again_until_it_answers() {
 
 #[test]
 fn a_second_caller_waits_for_an_answer_that_is_not_overdue() {
-    let (path, (start, started)) = (Path::new("slow"), mpsc::channel());
+    let path = Path::new("slow");
+    let (start, started) = mpsc::channel();
     let slow = move |_: &Path| {
         start.send(()).unwrap();
         std::thread::sleep(Duration::from_millis(50));

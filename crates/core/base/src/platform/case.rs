@@ -30,7 +30,8 @@ pub fn has_other_case(directory: &Path, name: &str) -> io::Result<bool> {
     if !swap_case(name).is_some_and(|other| exists(&directory.join(name)) && exists(&directory.join(other))) {
         return Ok(false);
     }
-    let (lowercase, mut has_other) = (name.to_lowercase(), false);
+    let lowercase = name.to_lowercase();
+    let mut has_other = false;
     for entry in fs::read_dir(directory)? {
         let listed = entry?.file_name();
         if listed == name {

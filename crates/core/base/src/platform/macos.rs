@@ -108,7 +108,8 @@ pub fn set_unacknowledged_timeout(socket: BorrowedFd<'_>, timeout: Duration) -> 
     const TCP_RXT_CONNDROPTIME: c_int = 0x80;
     // Zero would turn the timeout off.
     let seconds = c_int::try_from(timeout.as_secs().max(1)).map_err(io::Error::other)?;
-    let (value, length) = ((&raw const seconds).cast(), size_of::<c_int>() as libc::socklen_t);
+    let value = (&raw const seconds).cast();
+    let length = size_of::<c_int>() as libc::socklen_t;
     // SAFETY: the call only reads `length` bytes of `seconds`.
     match unsafe {
         libc::setsockopt(socket.as_raw_fd(), libc::IPPROTO_TCP, TCP_RXT_CONNDROPTIME, value, length)
@@ -141,7 +142,8 @@ pub fn udp_drops(_inode: u64) -> Option<u64> {
 /// Reads a sysctl value, which must fit in `BYTES` bytes.
 #[expect(unsafe_code, reason = "rustix does not offer the call")]
 fn sysctl<const BYTES: usize>(name: &CStr) -> Option<[u8; BYTES]> {
-    let (mut value, mut length) = ([0; BYTES], BYTES);
+    let mut value = [0; BYTES];
+    let mut length = BYTES;
     // SAFETY: the call writes at most `length` bytes to `value`, and sets nothing, because there is no new value.
     let result = unsafe {
         libc::sysctlbyname(name.as_ptr(), value.as_mut_ptr().cast(), &raw mut length, std::ptr::null_mut(), 0)

@@ -14,7 +14,8 @@ fn panics(task: &str) -> Option<u32> {
 #[tokio::test(start_paused = true)]
 async fn a_restarting_task_runs_until_it_ends_without_a_panic() {
     assert_eq!(panics("flaky"), None);
-    let (runs, started) = (Arc::new(AtomicU32::new(0)), Instant::now());
+    let runs = Arc::new(AtomicU32::new(0));
+    let started = Instant::now();
     let counted = runs.clone();
     let handle = spawn_restarting("flaky", move || {
         let run = counted.fetch_add(1, Ordering::Relaxed);

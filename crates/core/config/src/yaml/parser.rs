@@ -27,7 +27,8 @@ pub(super) fn document(text: &str, repeated: DuplicateKeyPolicy) -> Result<Tree,
         return Ok(Tree { location: Some(Location::default()), ..Kind::Null.into() });
     }
     let parse = |text: &str| root(text, repeated).map(|root| tree(root, text));
-    let (mut text, mut result) = (Cow::Borrowed(text), parse(text));
+    let mut result = parse(text);
+    let mut text = Cow::Borrowed(text);
     for _ in 0..ATTEMPTS_MAX.min(PARSED_BYTES_MAX / text.len()) {
         let Some(next) = result.as_ref().err().and_then(|error| with_base64_map(&text, error)) else { break };
         result = parse(&next);

@@ -149,7 +149,8 @@ impl BatchBuilder {
     pub fn add_float(&mut self, labels: LabelsRef<'_>, fingerprint: u64, ts_ns: i64, value: f64) {
         /// End of the row's header, after its time: the length of the body, and no metadata.
         const LENGTH_AND_SET: [u8; 2] = [FLOAT_BODY_BYTES as u8, 0];
-        let (body, time) = (float_body(value), varint::zigzag(ts_ns));
+        let body = float_body(value);
+        let time = varint::zigzag(ts_ns);
         // The lengths fit into `u32`; see `end_stream_with_fingerprint`.
         let lengths = [labels.bytes().len(), 1, body.len(), varint::len(time) + LENGTH_AND_SET.len()];
         let header: StreamHeader = lengths.map(|len| u32::try_from(len).unwrap_or(u32::MAX));
@@ -240,7 +241,8 @@ impl OpenStream {
         if let Some(at) = self.recent_sets.iter().position(is_equal)
             && let Some(recent) = self.recent_sets.get(at)
         {
-            let (number, pair_bytes) = (recent.number, recent.pair_bytes);
+            let number = recent.number;
+            let pair_bytes = recent.pair_bytes;
             self.recent_sets.swap(0, at);
             return (number, pair_bytes, false);
         }

@@ -84,7 +84,8 @@ impl<'a> BatchStream<'a> {
             *rest = tail;
             Some(bytes)
         };
-        let (bodies, headers) = (take(bodies_len)?, take(headers_len)?);
+        let bodies = take(bodies_len)?;
+        let headers = take(headers_len)?;
         let labels = LabelsRef::from_canonical(take(labels_len)?);
         let bytes = &input[..input.len() - rest.len()];
         Some(Self { labels, row_count: row_count as u64, bodies, headers, bytes, summary })
@@ -93,7 +94,8 @@ impl<'a> BatchStream<'a> {
     /// Checks the headers of all rows and computes the summary.
     pub(super) fn check(&self) -> Result<StreamSummary> {
         let mut headers = self.row_headers();
-        let (mut bodies_len, mut set_count) = (0usize, 0);
+        let mut bodies_len = 0usize;
+        let mut set_count = 0;
         for _ in 0..self.row_count {
             let row = headers.next().ok_or_else(|| corrupt("cut row"))?;
             bodies_len = bodies_len.checked_add(row.len).ok_or_else(|| corrupt("a row is too long"))?;

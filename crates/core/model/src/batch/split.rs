@@ -65,7 +65,9 @@ impl Batch {
             return vec![BatchPart { key: 0, batch: self.clone(), positions }];
         }
         let new = || BatchBuilder::new(self.tenant.clone(), self.signal, self.received_ns);
-        let (mut chunks, mut builder, mut positions) = (Vec::new(), new(), Vec::new());
+        let mut chunks = Vec::new();
+        let mut builder = new();
+        let mut positions = Vec::new();
         let mut bytes = self.header_len;
         for (position, stream) in self.streams().enumerate() {
             // `is_open` tells whether the current chunk already has rows of this stream, so that its labels

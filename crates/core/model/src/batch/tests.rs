@@ -159,7 +159,8 @@ fn a_reused_buffer_holds_nothing_of_its_last_batch() {
     let expected = first.bytes().to_vec();
     drop(first);
     for text in [b"y".as_slice(), &[b'x'; 90_000]] {
-        let (first, second) = (build(text), build(text));
+        let first = build(text);
+        let second = build(text);
         assert_eq!(first.bytes(), second.bytes());
         assert_eq!(Batch::decode(first.bytes().clone()).unwrap().row_count(), 1);
     }

@@ -38,7 +38,8 @@ impl RecordFilter {
     /// # Errors
     /// [`base::ErrorKind::Invalid`] for a word that is too long for a regular expression.
     pub fn of_word(word: &str, negated: bool) -> Result<Self> {
-        let (lower, upper) = (word.to_lowercase(), word.to_uppercase());
+        let lower = word.to_lowercase();
+        let upper = word.to_uppercase();
         // A word without letters that have a case needs no regular expression.
         let needle = if lower == upper {
             Needle::text(word.as_bytes())
@@ -46,8 +47,8 @@ impl RecordFilter {
             Needle::Regex(Arc::new(GoRegex::new(&format!("(?i){}", quote_meta(word)))?))
         };
         let ids = if is_id(word.as_bytes()) { [lower, upper].into() } else { BTreeSet::new() };
-        let (text, id_names) =
-            (LineFilter { negated, any: vec![needle] }, ID_NAMES.map(str::to_owned).into());
+        let text = LineFilter { negated, any: vec![needle] };
+        let id_names = ID_NAMES.map(str::to_owned).into();
         Ok(Self { text, searches_values: true, id_names, ids })
     }
 

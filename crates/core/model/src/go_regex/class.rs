@@ -203,7 +203,8 @@ fn hex(text: &str) -> std::result::Result<(u32, &str), &str> {
     if braced {
         chars.next();
     }
-    let (mut code, mut digits) = (0u32, 0);
+    let mut code = 0u32;
+    let mut digits = 0;
     while braced || digits < 2 {
         match chars.next() {
             Some('}') if braced && digits > 0 => return Ok((code, chars.as_str())),

@@ -303,7 +303,8 @@ impl<'t> Translator<'t> {
         let mut rest = &before[2..];
         let mut flags = self.flags;
         // Flags after a `-` are cleared. `(?-)` is an error, because no flag follows.
-        let (mut is_on, mut has_flag) = (true, false);
+        let mut is_on = true;
+        let mut has_flag = false;
         while let Some(c) = rest.chars().next() {
             rest = &rest[c.len_utf8()..];
             match c {

@@ -124,9 +124,11 @@ fn stream_stats_count_rows_and_bytes() {
     let store = MemoryStore::new();
     push(&store, "a", &[(1, "abc"), (9, "de")]);
     let streams = |range| {
-        let (tenant, signal) = (Tenant::single(), Signal::Line);
-        let (matchers, completeness, budget) =
-            (vec![], Completeness::REQUIRED, ByteBudget::unbounded("streams"));
+        let tenant = Tenant::single();
+        let signal = Signal::Line;
+        let matchers = vec![];
+        let completeness = Completeness::REQUIRED;
+        let budget = ByteBudget::unbounded("streams");
         let query =
             StreamQuery { tenant, signal, range, matchers, completeness, budget, arrived_within_ns: None };
         store.streams(query).now_or_never().unwrap().unwrap()

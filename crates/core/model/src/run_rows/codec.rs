@@ -77,7 +77,8 @@ fn take(bytes: &mut &[u8]) -> Option<RunRows> {
             Some(RunRows::Plain(RowColumns { ts_ns, bodies, ends, metadata, metadata_ends }))
         }
         REDUCED => {
-            let (contents, counts) = (take_column(bytes)?, take_column(bytes)?);
+            let contents = take_column(bytes)?;
+            let counts = take_column(bytes)?;
             let has_contents = match &contents {
                 Some(contents) => {
                     contents.len() == ts_ns.len()

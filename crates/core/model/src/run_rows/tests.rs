@@ -64,10 +64,12 @@ proptest! {
             reduced.counts = Some((1..).take(rows.len()).collect());
         }
         let all = RunRows::Reduced(reduced);
-        let (front, back) = (all.slice(0..at), all.slice(at..plain.len()));
+        let front = all.slice(0..at);
+        let back = all.slice(at..plain.len());
         let other = RunRows::Plain(columns(&other));
         let joined = RunRows::concat(&[&other, &front, &other, &back]);
-        let (joined, other) = (joined.as_ref(), other.as_ref());
+        let joined = joined.as_ref();
+        let other = other.as_ref();
         let expected = [listed(other), listed(plain.as_ref())[..at].to_vec(), listed(other), listed(plain.as_ref())[at..].to_vec()];
         prop_assert_eq!(listed(joined), expected.concat());
         prop_assert_eq!(joined.count_in(0..joined.len()), all.as_ref().count_in(0..all.len()) + 2 * other.len());
@@ -100,7 +102,8 @@ proptest! {
         let mut all = columns(&rows);
         let whole = listed(all.as_ref());
         let at = at.min(all.len());
-        let (mut front, mut back) = (all.slice(0..at), all.slice(at..all.len()));
+        let mut front = all.slice(0..at);
+        let mut back = all.slice(at..all.len());
         prop_assert_eq!(listed(front.as_ref()), &whole[..at]);
         prop_assert_eq!(listed(back.as_ref()), &whole[at..]);
         for columns in [&mut all, &mut front, &mut back] {

@@ -69,7 +69,8 @@ fn the_namespace_of_opentelemetry_finds_the_one_with_its_name() {
 
 #[test]
 fn a_service_gets_no_part_from_rows_that_may_be_those_of_another() {
-    let (staging, unplaced) = (api("namespace=staging").place, api("env=prod").place);
+    let staging = api("namespace=staging").place;
+    let unplaced = api("env=prod").place;
     let directory = directory(&["namespace=staging", "namespace=prod", "env=prod"]);
     assert_eq!([directory.service_at(&staging), directory.service_at(&unplaced)], [Some(&staging), None]);
 }

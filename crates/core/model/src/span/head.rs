@@ -31,12 +31,14 @@ impl<'a> SpanHead<'a> {
     pub fn read(body: &'a [u8]) -> Option<Self> {
         let mut rest = body;
         let trace_id = take_id(&mut rest)?;
-        let (span_id, parent_id) = (take_id(&mut rest)?, take_id(&mut rest)?);
+        let span_id = take_id(&mut rest)?;
+        let parent_id = take_id(&mut rest)?;
         let duration_ns = unzigzag(varint::take(&mut rest)?);
         let ([kind, status], tail) = rest.split_first_chunk()?;
         rest = tail;
         let mut text = || std::str::from_utf8(varint::take_bytes(&mut rest)?).ok();
-        let (name, status_message) = (text()?, text()?);
+        let name = text()?;
+        let status_message = text()?;
         let trace_state = text().unwrap_or_default();
         Some(Self {
             trace_id,

@@ -83,7 +83,8 @@ fn sorted(attributes: &Attributes) -> Attributes {
 proptest! {
     #[test]
     fn rows_read_back(span in span()) {
-        let (metadata, mut body) = (span.metadata(), Vec::new());
+        let metadata = span.metadata();
+        let mut body = Vec::new();
         span.encode_body(&mut body);
         prop_assert_eq!(trace_id_of(&body), Some(span.trace_id));
         let row = RowRef { ts_ns: span.start_ns, body: &body, metadata: metadata.as_ref() };

@@ -14,7 +14,8 @@ impl SpanForm {
     pub fn decode(mut bytes: &[u8]) -> Option<Self> {
         let ([kind, status], rest) = bytes.split_first_chunk()?;
         bytes = rest;
-        let (name, status_message) = (take_text(&mut bytes)?, take_text(&mut bytes)?);
+        let name = take_text(&mut bytes)?;
+        let status_message = take_text(&mut bytes)?;
         bytes.is_empty().then_some(Self { kind: *kind, status: *status, name, status_message })
     }
 }
@@ -78,10 +79,11 @@ impl SpanColumns {
     pub fn from_rows(rows: &RowColumns) -> Option<Self> {
         let count = rows.len();
         let mut trace_ids = DictionaryBuilder::with_capacity(count);
-        let (mut forms, mut details) =
-            (DictionaryBuilder::with_capacity(count), DictionaryBuilder::with_capacity(count));
+        let mut forms = DictionaryBuilder::with_capacity(count);
+        let mut details = DictionaryBuilder::with_capacity(count);
         let mut span_ids: Vec<SpanId> = Vec::with_capacity(count);
-        let (mut parent_ids, mut durations_ns) = (Vec::with_capacity(count), Vec::with_capacity(count));
+        let mut parent_ids = Vec::with_capacity(count);
+        let mut durations_ns = Vec::with_capacity(count);
         for row in rows.rows() {
             let (trace_id, rest) = row.body.split_at_checked(size_of::<TraceId>())?;
             let (span_id, rest) = rest.split_first_chunk::<8>()?;
@@ -118,7 +120,8 @@ impl SpanColumns {
     pub fn from_spans<'a>(spans: impl IntoIterator<Item = &'a Span>) -> Self {
         let mut rows = RowColumnsBuilder::default();
         for span in spans {
-            let (metadata, mut body) = (span.metadata(), Vec::new());
+            let metadata = span.metadata();
+            let mut body = Vec::new();
             span.encode_body(&mut body);
             rows.push(RowRef { ts_ns: span.start_ns, body: &body, metadata: metadata.as_ref() });
         }

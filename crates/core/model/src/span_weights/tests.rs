@@ -6,7 +6,8 @@ use crate::span::Span;
 fn weight(weights: &SpanWeights, trace_state: &str, own: Option<Value>, of_resource: Option<Value>) -> f64 {
     let attributes =
         |value: Option<Value>| value.map(|value| ("ratio".to_owned(), value)).into_iter().collect();
-    let (mut span, mut origin) = (Span { attributes: attributes(own), ..Span::default() }, Origin::default());
+    let mut span = Span { attributes: attributes(own), ..Span::default() };
+    let mut origin = Origin::default();
     span.details.trace_state = trace_state.to_owned();
     origin.resource.attributes = attributes(of_resource);
     let mut body = Vec::new();
@@ -20,7 +21,8 @@ fn weight(weights: &SpanWeights, trace_state: &str, own: Option<Value>, of_resou
 #[test]
 fn the_trace_state_precedes_the_attribute_of_the_span_and_that_of_the_resource() {
     let weights = SpanWeights::new(true, "ratio");
-    let (quarter, eighth) = (|| Some(Value::Double(0.25)), || Some(Value::String("0.125".to_owned())));
+    let quarter = || Some(Value::Double(0.25));
+    let eighth = || Some(Value::String("0.125".to_owned()));
     assert_eq!(weight(&weights, "ot=th:8", quarter(), eighth()), 2.0);
     assert_eq!(weight(&weights, "a=b", quarter(), eighth()), 4.0);
     assert_eq!(weight(&weights, "", None, eighth()), 8.0);

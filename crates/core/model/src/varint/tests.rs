@@ -29,7 +29,8 @@ proptest! {
 
     #[test]
     fn all_ways_to_read_agree(bytes in proptest::collection::vec(prop_oneof![any::<u8>(), 0x80u8..], 0..14)) {
-        let (mut rest, mut expected_rest) = (bytes.as_slice(), bytes.as_slice());
+        let mut rest = bytes.as_slice();
+        let mut expected_rest = bytes.as_slice();
         prop_assert_eq!(take(&mut rest), take_bytewise(&mut expected_rest));
         prop_assert_eq!(rest, expected_rest);
     }

@@ -19,7 +19,8 @@ async fn token_request(credential: AzureCredential) -> String {
 
 #[tokio::test]
 async fn secrets_and_files_are_exchanged_for_tokens() {
-    let (tenant_id, client_id) = ("tenant".to_owned(), "client".to_owned());
+    let tenant_id = "tenant".to_owned();
+    let client_id = "client".to_owned();
     let secret = config::Secret::new("s");
     let request = token_request(AzureCredential::Secret {
         tenant_id: tenant_id.clone(),

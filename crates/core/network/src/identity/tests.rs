@@ -7,7 +7,8 @@ fn error(options: IdentityOptions<'_>, client: &ClientOptions) -> String {
 
 #[test]
 fn a_server_has_one_identity() {
-    let (client, sigv4) = (ClientOptions::default(), AmazonIdentityConfig::default());
+    let client = ClientOptions::default();
+    let sigv4 = AmazonIdentityConfig::default();
     assert!(IdentityOptions::default().open(&client).unwrap().is_none());
     let amazon = IdentityOptions { sigv4: Some(&sigv4), ..IdentityOptions::default() };
     assert!(matches!(amazon.open(&client), Ok(Some(Identity::Amazon(_)))));

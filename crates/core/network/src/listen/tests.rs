@@ -9,7 +9,8 @@ fn loopbacks() -> Vec<IpAddr> {
 
 #[tokio::test]
 async fn an_address_without_a_host_accepts_both_families_and_names_peers_as_they_are() {
-    let (listener, packets) = (tcp(":0").await.unwrap(), udp(":0").await.unwrap());
+    let listener = tcp(":0").await.unwrap();
+    let packets = udp(":0").await.unwrap();
     for ip in loopbacks() {
         let client = TcpStream::connect((ip, listener.local_addr().unwrap().port())).await.unwrap();
         assert_eq!(canonical(listener.accept().await.unwrap().1), client.local_addr().unwrap());

@@ -57,7 +57,8 @@ async fn server_name_changes_neither_the_target_nor_its_proxy() {
     // One listener is both the target and the proxy. The first bytes tell which of them is meant.
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let address = listener.local_addr().unwrap();
-    let (tunnel, handshake) = (format!("CONNECT {address} "), "\x16");
+    let tunnel = format!("CONNECT {address} ");
+    let handshake = "\x16";
     for (no_proxy, expected) in [("", tunnel.as_str()), ("127.0.0.0/8", handshake)] {
         let tls = serde_json::json!({"server_name": "Shop.invalid"});
         let options =

@@ -117,7 +117,8 @@ async fn a_fingerprint_trusts_only_the_holder_of_that_certificate() {
 #[test]
 fn a_client_certificate_may_have_version_1() {
     let with_key = |key: &str| {
-        let (cert_file, key_file) = (certificate("version-1.pem").into(), certificate(key).into());
+        let cert_file = certificate("version-1.pem").into();
+        let key_file = certificate(key).into();
         check_client_config(&TlsClientConfig { cert_file, key_file, ..TlsClientConfig::default() })
     };
     with_key("client.key").unwrap();

@@ -176,7 +176,8 @@ async fn the_last_segment_goes_when_the_disk_is_full_and_all_have_it() {
     append(&queue, &["1", "2", "3"]).await;
     let full = queue.bytes();
     // Without its directory, the WAL cannot begin the segment that the next record needs.
-    let (log, away) = (directory.path().join("log"), directory.path().join("away"));
+    let log = directory.path().join("log");
+    let away = directory.path().join("away");
     std::fs::rename(&log, &away).unwrap();
     queue.append(Bytes::from_static(b"4")).await.unwrap_err();
     std::fs::rename(&away, &log).unwrap();

@@ -17,7 +17,8 @@ fn has(bytes: &[u8], text: &str) -> bool {
 
 #[test]
 fn secrets_leave_texts_and_the_rest_stays() {
-    let (redactor, hash) = (redactor(), GoRegex::new("REDACTED-[0-9a-f]{12}").unwrap());
+    let redactor = redactor();
+    let hash = GoRegex::new("REDACTED-[0-9a-f]{12}").unwrap();
     for (text, expected) in [
         (format!("push with {} failed", token()), "push with * failed"),
         ("user=ann@example.com password=hunter2 ok".to_owned(), "user=* password=* ok"),
@@ -58,7 +59,8 @@ fn a_part_of_a_number_leaves_valid_json() {
 
 #[test]
 fn equal_secrets_stay_equal_only_within_a_file() {
-    let (one, other) = (redactor(), redactor());
+    let one = redactor();
+    let other = redactor();
     assert_eq!(one.text("ann@example.com"), one.field("user", "ann@example.com"));
     assert_ne!(one.text("ann@example.com"), one.text("bob@example.com"));
     assert_ne!(one.text("ann@example.com"), other.text("ann@example.com"));
@@ -94,7 +96,8 @@ fn no_part_of_a_span_keeps_a_secret() {
     span.details.trace_state = token();
     span.details.events.push(Event { name: token(), attributes: attributes.clone(), ..Event::default() });
     span.details.links.push(Link { trace_state: token(), attributes, ..Link::default() });
-    let (mut body, metadata) = (Vec::new(), span.metadata());
+    let mut body = Vec::new();
+    let metadata = span.metadata();
     span.encode_body(&mut body);
     let rows = RowColumns::from_rows([RowRef { ts_ns: 0, body: &body, metadata: metadata.as_ref() }]);
     let redactor = redactor();
@@ -146,11 +149,13 @@ fn in_all_places(redactor: &Redactor, text: &str) -> Vec<String> {
     };
     span.details.events.push(Event { name: text.into(), attributes: attributes.clone(), ..Event::default() });
     span.details.links.push(Link { attributes, ..Link::default() });
-    let (mut body, metadata) = (Vec::new(), span.metadata());
+    let mut body = Vec::new();
+    let metadata = span.metadata();
     span.encode_body(&mut body);
     let rows = RowColumns::from_rows([RowRef { ts_ns: 0, body: &body, metadata: metadata.as_ref() }]);
     let span = Span::decode(&redactor.rows(Signal::Span, rows).unwrap().row(0)).unwrap();
-    let (event, link) = (&span.details.events[0], &span.details.links[0]);
+    let event = &span.details.events[0];
+    let link = &span.details.links[0];
     all.extend([span.name.clone(), span.status_message.clone(), event.name.clone()]);
     let attributes = span.attributes.iter().chain(&event.attributes).chain(&link.attributes);
     all.extend(attributes.flat_map(|(_, value)| texts_of(value)));
@@ -197,7 +202,8 @@ fn each_form_loses_its_secret_inside_json_once_and_twice() {
 
 #[test]
 fn secret_names_cover_whole_values_of_any_type() {
-    let (redactor, text) = (redactor(), |text: &str| Value::String(text.to_owned()));
+    let redactor = redactor();
+    let text = |text: &str| Value::String(text.to_owned());
     for name in
         ["db.password", "pwd", "api_key", "access_token", "refresh_token", "auth_token", "id_token", "Cookie"]
     {
@@ -312,7 +318,8 @@ const PIECES: [&str; 40] = [
 
 #[test]
 fn random_texts_cause_no_panic_and_json_stays_valid() {
-    let (redactor, mut seed) = (Redactor::new(&["a.1", "u00"]).unwrap(), 1u64);
+    let redactor = Redactor::new(&["a.1", "u00"]).unwrap();
+    let mut seed = 1u64;
     let mut random = |below: usize| {
         seed = seed.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
         (seed >> 33) as usize % below
@@ -355,7 +362,8 @@ fn repeated_pieces_take_linear_time() {
     {
         // The least of some attempts, because other tests share the processor's caches.
         let time = |count: usize| {
-            let (text, start) = ([before, &piece.repeat(count), after].concat(), thread_cpu_ns());
+            let text = [before, &piece.repeat(count), after].concat();
+            let start = thread_cpu_ns();
             redactor.text(&text);
             thread_cpu_ns() - start
         };

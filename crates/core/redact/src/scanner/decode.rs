@@ -23,7 +23,8 @@ impl DecodedText {
     pub fn new(source: &[u8], escape: Escape) -> Option<Self> {
         u32::try_from(source.len()).ok()?;
         (0..source.len()).find(|at| escape(&source[*at..]).is_some())?;
-        let (mut text, mut origins) = (Vec::with_capacity(source.len()), Vec::with_capacity(source.len()));
+        let mut text = Vec::with_capacity(source.len());
+        let mut origins = Vec::with_capacity(source.len());
         let mut at = 0;
         while at < source.len() {
             let (byte, length) = escape(&source[at..]).unwrap_or((Some(source[at]), 1));

@@ -104,7 +104,8 @@ fn is_border(text: &[u8], at: usize) -> bool {
 /// `password=a,b`, but `a` in `password=a,user=b`. A closing bracket ends it only if the bracket was not
 /// opened within the value.
 pub fn bare(text: &[u8], start: usize, has_spaces: bool) -> usize {
-    let (mut end, mut open) = (start, 0usize);
+    let mut end = start;
+    let mut open = 0usize;
     while let Some(&byte) = text.get(end) {
         let is_end = match byte {
             b'\n' | b'\r' => true,

@@ -111,7 +111,8 @@ impl Scanner<'_> {
     /// the text there is not a value. `is_json` says that the name is in double quotes and followed by a
     /// colon.
     fn value(&mut self, field: &Field, start: usize, is_json: bool) -> Option<usize> {
-        let (text, secrecy) = (self.text, field.secrecy);
+        let text = self.text;
+        let secrecy = field.secrecy;
         let inner = skip(text, start + 1, is_space);
         let has_items = text.get(inner).is_some_and(|byte| is_quote(*byte) || b"{]}".contains(byte));
         match *text.get(start)? {
@@ -161,7 +162,9 @@ impl Scanner<'_> {
 
     /// Records the strings and numbers of a list as secrets.
     fn list(&mut self, field: &Field, start: usize) -> usize {
-        let (text, secrecy, mut at) = (self.text, field.secrecy, start + 1);
+        let text = self.text;
+        let secrecy = field.secrecy;
+        let mut at = start + 1;
         loop {
             at = skip(text, at, |byte| is_space(byte) || byte == b',');
             match text.get(at) {

@@ -66,7 +66,8 @@ impl<'t: 'a, 'a> Executor<'t, '_, 'a> {
         dot: &Value<'a>,
         location: Location<'t>,
     ) -> Result<Value<'a>> {
-        let (name, fixed) = (function.name, function.fixed.len());
+        let name = function.name;
+        let fixed = function.fixed.len();
         let arg_count = args.len() + usize::from(last_arg.is_some());
         if function.variadic.is_some() && arg_count < fixed {
             return self
@@ -189,7 +190,8 @@ impl<'t: 'a, 'a> Executor<'t, '_, 'a> {
             }
             Value::Nil => self.fail(&format!("invalid value; expected {}", expected_type.name())),
             value => {
-                let (expected, got) = (expected_type.name(), value.type_name());
+                let expected = expected_type.name();
+                let got = value.type_name();
                 self.fail(&format!("wrong type for value; expected {expected}; got {got}"))
             }
         }

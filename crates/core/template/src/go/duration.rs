@@ -64,7 +64,9 @@ fn parse_component(text: &str) -> Result<(u64, &str), DurationError<'_>> {
         whole = next.filter(|v| *v <= LIMIT).ok_or(DurationError::Invalid)?;
     }
     // The fractional part is `fraction / scale`.
-    let (mut fraction, mut scale, mut fraction_len) = (0u64, 1f64, 0);
+    let mut fraction = 0u64;
+    let mut scale = 1f64;
+    let mut fraction_len = 0;
     if let Some(tail) = rest.strip_prefix('.') {
         fraction_len = digits(tail);
         let (fraction_text, tail) = tail.split_at(fraction_len);
@@ -133,6 +135,7 @@ fn quote(text: &str) -> String {
 
 /// Converts nanoseconds to seconds, with the rounding of `Duration.Seconds`.
 pub fn seconds(ns: i64) -> f64 {
-    let (whole, part) = (ns / 1_000_000_000, ns % 1_000_000_000);
+    let whole = ns / 1_000_000_000;
+    let part = ns % 1_000_000_000;
     whole as f64 + part as f64 / 1e9
 }

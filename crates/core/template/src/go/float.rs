@@ -72,7 +72,10 @@ fn parse_hex(text: &str) -> Option<f64> {
         100_000
     });
     // The digits read so far have the value `mantissa * 2^shift`.
-    let (mut mantissa, mut shift, mut has_digits, mut after_point) = (0u64, 0i64, false, false);
+    let mut mantissa = 0u64;
+    let mut shift = 0i64;
+    let mut has_digits = false;
+    let mut after_point = false;
     for c in mantissa_text.chars() {
         if c == '.' && !after_point {
             after_point = true;

@@ -15,7 +15,9 @@ struct Sender {
 
 /// Simulates a log. Returns the numbers of records and of syncs.
 fn simulate(mut delay: Option<CommitDelay>, mut senders: Vec<Sender>) -> (f64, f64) {
-    let (mut now, mut records, mut syncs) = (Duration::ZERO, 0, 0.0);
+    let mut now = Duration::ZERO;
+    let mut records = 0;
+    let mut syncs = 0.0;
     while now < RUN {
         let first = now.max(senders.iter().map(|sender| sender.at).min().unwrap());
         let has_waited = delay.as_ref().is_some_and(|delay| delay.should_wait(first - now));
@@ -33,7 +35,8 @@ fn simulate(mut delay: Option<CommitDelay>, mut senders: Vec<Sender>) -> (f64, f
 
 /// A hundred agents that push once a second, at even distances or at random times.
 fn agents(seed: Option<u64>) -> Vec<Sender> {
-    let (pause, mut random) = (Duration::from_secs(1), seed.map(rand::rngs::StdRng::seed_from_u64));
+    let pause = Duration::from_secs(1);
+    let mut random = seed.map(rand::rngs::StdRng::seed_from_u64);
     let at = |agent| random.as_mut().map_or(agent * pause / 100, |random| pause.mul_f64(random.random()));
     (0..100).map(at).map(|at| Sender { at, pause, waits: false }).collect()
 }

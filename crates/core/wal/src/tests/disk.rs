@@ -50,7 +50,8 @@ async fn a_process_killed_at_any_moment_loses_nothing_acknowledged() {
     for round in 0..20 {
         let writing: Vec<_> = (0..10)
             .map(|number| {
-                let (wal, record) = (wal.clone(), payload(&format!("round {round} record {number}")));
+                let wal = wal.clone();
+                let record = payload(&format!("round {round} record {number}"));
                 tokio::spawn(async move { (wal.append(record.clone()).await.unwrap(), record) })
             })
             .collect();

@@ -11,7 +11,8 @@ fn read_all(reader: &mut Reader) -> Vec<(Position, Bytes)> {
 async fn a_reader_follows_the_writer_over_segments_and_restarts() {
     let dir = tempfile::tempdir().unwrap();
     let start = Position { segment: 0, sequence: 0 };
-    let (mut kept, mut read) = (Vec::new(), Vec::new());
+    let mut kept = Vec::new();
+    let mut read = Vec::new();
     let mut next = start;
     for round in 0..3 {
         let (wal, _) = Wal::open(dir.path(), options(Sync::Interval(Duration::from_secs(1)))).unwrap();

@@ -135,7 +135,8 @@ impl Decoder<'_> {
         let mut first = rest.first().copied().unwrap_or(0);
         while let Some(ahead) = rest.first_chunk::<LOOKAHEAD>() {
             let element = ELEMENTS[usize::from(first)];
-            let (len, is_literal) = (usize::from(element.len), element.offset_mask == 0);
+            let len = usize::from(element.len);
+            let is_literal = element.offset_mask == 0;
             // The three bytes after the tag byte.
             let word = u32::from_le_bytes([ahead[0], ahead[1], ahead[2], ahead[3]]) >> 8;
             let offset = usize::from(word as u16 & element.offset_mask | element.offset_high);
@@ -159,7 +160,8 @@ impl Decoder<'_> {
             written += len;
             // For a copy, `kind` equals the number of bytes after the tag byte. Both candidates for the next tag byte are loaded before it
             // is known which one is right.
-            let (kind, upper) = (usize::from(first & 3), usize::from(first >> 2));
+            let kind = usize::from(first & 3);
+            let upper = usize::from(first >> 2);
             first = select_unpredictable(kind == 0, ahead[upper + 2], (word >> (8 * kind)) as u8);
             rest = &rest[select_unpredictable(kind == 0, upper + 2, kind + 1)..];
         }
@@ -171,7 +173,8 @@ impl Decoder<'_> {
     #[inline(never)]
     fn decode_element(&mut self, buffer: &mut [u8]) -> Option<()> {
         let (first, rest) = self.rest.split_first()?;
-        let (kind, upper) = (first & 3, first >> 2);
+        let kind = first & 3;
+        let upper = first >> 2;
         // The bytes after the first one are the length of a long literal or the offset of a copy.
         let number_len = match kind {
             0 => usize::from((upper + 1).saturating_sub(LONG_LITERAL)),

@@ -34,7 +34,10 @@ fn decode_family(
     form: HistogramForm,
     visitor: &mut dyn ExpositionVisitor,
 ) -> Result<(), WireError> {
-    let (mut name, mut kind, mut help, mut unit) = ("", MetricType::Counter, None, None);
+    let mut name = "";
+    let mut kind = MetricType::Counter;
+    let mut help = None;
+    let mut unit = None;
     let mut fields = FieldReader::new(bytes, "MetricFamily");
     while let Some((number, value)) = fields.next_field()? {
         match number {
@@ -145,7 +148,8 @@ fn decode_metric<'a>(mut writer: MetricWriter<'a, '_>, bytes: &'a [u8]) -> Resul
 
 /// Decodes a gauge, a counter or an untyped metric, which have their value in the same field.
 fn number_and_exemplar(bytes: &[u8]) -> Result<(f64, Option<SampleExemplar<'_>>), WireError> {
-    let (mut number, mut exemplar) = (0.0, None);
+    let mut number = 0.0;
+    let mut exemplar = None;
     let mut fields = FieldReader::new(bytes, "Counter");
     while let Some((field, value)) = fields.next_field()? {
         match field {
@@ -158,14 +162,16 @@ fn number_and_exemplar(bytes: &[u8]) -> Result<(f64, Option<SampleExemplar<'_>>)
 }
 
 fn write_summary(writer: &mut MetricWriter<'_, '_>, bytes: &[u8]) -> Result<(), WireError> {
-    let (mut count, mut sum) = (0, 0.0);
+    let mut count = 0;
+    let mut sum = 0.0;
     let mut fields = FieldReader::new(bytes, "Summary");
     while let Some((number, value)) = fields.next_field()? {
         match number {
             1 => count = value.varint("SampleCount")?,
             2 => sum = float(value, "SampleSum")?,
             3 => {
-                let (mut quantile, mut observed) = (0.0, 0.0);
+                let mut quantile = 0.0;
+                let mut observed = 0.0;
                 let mut fields = FieldReader::new(value.bytes("Quantile")?, "Quantile");
                 while let Some((number, value)) = fields.next_field()? {
                     match number {
@@ -293,7 +299,10 @@ fn histogram_fields(bytes: &[u8]) -> Result<HistogramFields<'_>, WireError> {
 }
 
 fn classic_bucket(bytes: &[u8]) -> Result<(f64, f64, Option<SampleExemplar<'_>>), WireError> {
-    let (mut bound, mut count, mut float_count, mut exemplar) = (0.0, 0, 0.0, None);
+    let mut bound = 0.0;
+    let mut count = 0;
+    let mut float_count = 0.0;
+    let mut exemplar = None;
     let mut fields = FieldReader::new(bytes, "Bucket");
     while let Some((number, value)) = fields.next_field()? {
         match number {
@@ -323,7 +332,8 @@ fn decode_exemplar(bytes: &[u8]) -> Result<SampleExemplar<'_>, WireError> {
 
 /// Decodes `google.protobuf.Timestamp`.
 fn timestamp_ms(bytes: &[u8]) -> Result<i64, WireError> {
-    let (mut seconds, mut nanos) = (0i64, 0i64);
+    let mut seconds = 0i64;
+    let mut nanos = 0i64;
     let mut fields = FieldReader::new(bytes, "Timestamp");
     while let Some((number, value)) = fields.next_field()? {
         match number {
@@ -336,7 +346,8 @@ fn timestamp_ms(bytes: &[u8]) -> Result<i64, WireError> {
 }
 
 fn label(bytes: &[u8]) -> Result<LabelText<'_>, WireError> {
-    let (mut name, mut label_value) = ("", "");
+    let mut name = "";
+    let mut label_value = "";
     let mut fields = FieldReader::new(bytes, "LabelPair");
     while let Some((number, value)) = fields.next_field()? {
         match number {

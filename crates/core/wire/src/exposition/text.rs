@@ -167,7 +167,8 @@ fn series_end(line: &str) -> Result<usize, WireError> {
     if bytes.get(name_end + spaces) != Some(&b'{') {
         return Ok(name_end);
     }
-    let (mut at, mut is_quoted) = (name_end + spaces, false);
+    let mut at = name_end + spaces;
+    let mut is_quoted = false;
     while let Some(byte) = bytes.get(at) {
         match byte {
             b'\\' if is_quoted => at += 1,

@@ -15,7 +15,8 @@ use std::sync::Arc;
 /// # Errors
 /// [`base::ErrorKind::Invalid`] for malformed protobuf; [`base::ErrorKind::Limit`] when the spans would take too much memory.
 pub fn post_spans(body: &[u8]) -> Result<DecodedTraces, WireError> {
-    let (mut spans, budget) = (SpanCollector::default(), DecodeBudget::new(body.len()));
+    let mut spans = SpanCollector::default();
+    let budget = DecodeBudget::new(body.len());
     let mut fields = FieldReader::new(body, "PostSpansRequest");
     while let Some((number, value)) = fields.next_field()? {
         if number == 1 {
@@ -26,7 +27,8 @@ pub fn post_spans(body: &[u8]) -> Result<DecodedTraces, WireError> {
 }
 
 fn read_batch(bytes: &[u8], out: &mut SpanCollector, budget: &DecodeBudget) -> Result<(), WireError> {
-    let (mut process, mut spans) = (Resource::default(), Vec::new());
+    let mut process = Resource::default();
+    let mut spans = Vec::new();
     let mut fields = FieldReader::new(bytes, "Batch");
     while let Some((number, value)) = fields.next_field()? {
         match number {
@@ -46,7 +48,8 @@ fn read_batch(bytes: &[u8], out: &mut SpanCollector, budget: &DecodeBudget) -> R
 }
 
 fn read_process(bytes: &[u8], budget: &DecodeBudget) -> Result<Resource, WireError> {
-    let (mut service, mut tags) = (String::new(), Attributes::new());
+    let mut service = String::new();
+    let mut tags = Attributes::new();
     let mut fields = FieldReader::new(bytes, "Process");
     while let Some((number, value)) = fields.next_field()? {
         match number {
@@ -59,7 +62,9 @@ fn read_process(bytes: &[u8], budget: &DecodeBudget) -> Result<Resource, WireErr
 }
 
 fn read_span(bytes: &[u8], budget: &DecodeBudget) -> Result<(JaegerSpan, Option<Arc<Resource>>), WireError> {
-    let (mut out, mut process, mut duration_ns) = (JaegerSpan::default(), None, 0);
+    let mut out = JaegerSpan::default();
+    let mut process = None;
+    let mut duration_ns = 0;
     let mut fields = FieldReader::new(bytes, "Span");
     while let Some((number, value)) = fields.next_field()? {
         let builder = &mut out.builder;
@@ -117,7 +122,8 @@ fn read_time(bytes: &[u8]) -> Result<i64, WireError> {
 }
 
 fn read_log(bytes: &[u8], budget: &DecodeBudget) -> Result<Event, WireError> {
-    let (mut ts_ns, mut tags) = (0, Attributes::new());
+    let mut ts_ns = 0;
+    let mut tags = Attributes::new();
     let mut fields = FieldReader::new(bytes, "Log");
     while let Some((number, value)) = fields.next_field()? {
         match number {
@@ -130,8 +136,12 @@ fn read_log(bytes: &[u8], budget: &DecodeBudget) -> Result<Event, WireError> {
 }
 
 fn read_tag(bytes: &[u8]) -> Result<(String, Value), WireError> {
-    let (mut key, mut kind, mut text, mut number, mut double, mut binary) =
-        (String::new(), 0, String::new(), 0, 0.0, &[][..]);
+    let mut key = String::new();
+    let mut kind = 0;
+    let mut text = String::new();
+    let mut number = 0;
+    let mut double = 0.0;
+    let mut binary = &[][..];
     let mut fields = FieldReader::new(bytes, "KeyValue");
     while let Some((field, value)) = fields.next_field()? {
         match field {

@@ -23,7 +23,8 @@ pub fn batch(body: &[u8], protocol: Protocol) -> Result<DecodedTraces, WireError
 /// # Errors
 /// Errors of [`batch`], and [`base::ErrorKind::Invalid`] for another method.
 pub fn packet(packet: &[u8]) -> Result<DecodedTraces, WireError> {
-    let (mut reader, budget) = (Reader::of_message(packet), DecodeBudget::new(packet.len()));
+    let mut reader = Reader::of_message(packet);
+    let budget = DecodeBudget::new(packet.len());
     let method = reader.message()?;
     if method != b"emitBatch" {
         let name = String::from_utf8_lossy(method);
@@ -40,7 +41,9 @@ pub fn packet(packet: &[u8]) -> Result<DecodedTraces, WireError> {
 }
 
 fn read_batch(reader: &mut Reader<'_>, budget: &DecodeBudget) -> Result<DecodedTraces, WireError> {
-    let (mut fields, mut process, mut spans) = (Fields::default(), Resource::default(), Vec::new());
+    let mut fields = Fields::default();
+    let mut process = Resource::default();
+    let mut spans = Vec::new();
     while let Some((number, kind)) = reader.next_field(&mut fields)? {
         match (number, kind) {
             (1, Type::Struct) => process = read_process(reader, budget)?,
@@ -54,7 +57,8 @@ fn read_batch(reader: &mut Reader<'_>, budget: &DecodeBudget) -> Result<DecodedT
             _ => reader.skip(kind)?,
         }
     }
-    let (mut collector, process) = (SpanCollector::default(), Arc::new(process));
+    let mut collector = SpanCollector::default();
+    let process = Arc::new(process);
     for span in spans {
         let (scope, builder) = span.into_parts();
         collector.add(&process, scope, builder, budget)?;
@@ -63,7 +67,9 @@ fn read_batch(reader: &mut Reader<'_>, budget: &DecodeBudget) -> Result<DecodedT
 }
 
 fn read_process(reader: &mut Reader<'_>, budget: &DecodeBudget) -> Result<Resource, WireError> {
-    let (mut fields, mut service, mut tags) = (Fields::default(), String::new(), Attributes::new());
+    let mut fields = Fields::default();
+    let mut service = String::new();
+    let mut tags = Attributes::new();
     while let Some((number, kind)) = reader.next_field(&mut fields)? {
         match (number, kind) {
             (1, Type::Binary) => service = to_text(reader.binary()?.into()),
@@ -75,8 +81,10 @@ fn read_process(reader: &mut Reader<'_>, budget: &DecodeBudget) -> Result<Resour
 }
 
 fn read_span(reader: &mut Reader<'_>, budget: &DecodeBudget) -> Result<JaegerSpan, WireError> {
-    let (mut out, mut fields) = (JaegerSpan::default(), Fields::default());
-    let (mut start_us, mut duration_us) = (0i64, 0i64);
+    let mut out = JaegerSpan::default();
+    let mut fields = Fields::default();
+    let mut start_us = 0i64;
+    let mut duration_us = 0i64;
     while let Some((number, kind)) = reader.next_field(&mut fields)? {
         let span = &mut out.builder.span;
         match (number, kind) {
@@ -113,7 +121,11 @@ fn read_span(reader: &mut Reader<'_>, budget: &DecodeBudget) -> Result<JaegerSpa
 }
 
 fn read_reference(reader: &mut Reader<'_>) -> Result<Reference, WireError> {
-    let (mut fields, mut follows, mut low, mut high, mut span) = (Fields::default(), 0, 0, 0, 0);
+    let mut fields = Fields::default();
+    let mut follows = 0;
+    let mut low = 0;
+    let mut high = 0;
+    let mut span = 0;
     while let Some((number, kind)) = reader.next_field(&mut fields)? {
         match (number, kind) {
             (1, Type::I32) => follows = reader.integer(kind)?,
@@ -128,7 +140,9 @@ fn read_reference(reader: &mut Reader<'_>) -> Result<Reference, WireError> {
 }
 
 fn read_log(reader: &mut Reader<'_>, budget: &DecodeBudget) -> Result<Event, WireError> {
-    let (mut fields, mut time_us, mut tags) = (Fields::default(), 0i64, Attributes::new());
+    let mut fields = Fields::default();
+    let mut time_us = 0i64;
+    let mut tags = Attributes::new();
     while let Some((number, kind)) = reader.next_field(&mut fields)? {
         match (number, kind) {
             (1, Type::I64) => time_us = reader.integer(kind)?,
@@ -152,7 +166,9 @@ fn read_tags(reader: &mut Reader<'_>, budget: &DecodeBudget) -> Result<Attribute
 /// Reads a tag. Some clients fill the value fields of all types, so `vType` selects the one to use. If that
 /// field is missing, the first value present is used.
 fn read_tag(reader: &mut Reader<'_>) -> Result<(String, Value), WireError> {
-    let (mut fields, mut key, mut named) = (Fields::default(), String::new(), None);
+    let mut fields = Fields::default();
+    let mut key = String::new();
+    let mut named = None;
     // One slot per tag type, indexed by the type's number: string, double, boolean, integer, bytes.
     let mut values = [const { None }; 5];
     while let Some((number, kind)) = reader.next_field(&mut fields)? {

@@ -62,9 +62,11 @@ pub fn push(body: &[u8], end_error: Option<WireError>) -> Result<Push<'_>, WireE
 
 /// Decodes a stream.
 fn stream<'a>(reader: &mut Reader<'a>, streams: &mut StreamsBuilder<'a>) -> Result<(), WireError> {
-    let (mut labels, mut invalid_count) = (Ok(LabelPairs::new()), 0);
+    let mut labels = Ok(LabelPairs::new());
+    let mut invalid_count = 0;
     // `error` rejects the whole stream. `entry_error` is the first error that rejects only an entry.
-    let (mut error, mut entry_error): (Option<ContentError>, _) = (None, None);
+    let mut error: Option<ContentError> = None;
+    let mut entry_error = None;
     if reader.peek_token() != b'{' {
         let expected = r#"an object with "stream" and "values""#;
         error = Some(skip_invalid(reader, "a stream", expected, OBJECT_ERROR)?);
@@ -184,7 +186,8 @@ fn values<'a>(
         b'n' => return reader.skip().map(|_| (0, None)),
         _ => return Ok((1, Some(skip_invalid(reader, "\"values\"", "an array of entries", ARRAY_ERROR)?))),
     }
-    let (mut invalid_count, mut first_error) = (0, None);
+    let mut invalid_count = 0;
+    let mut first_error = None;
     let mut has_item = reader.next_item(true)?;
     while has_item {
         let result = match reader.peek_token() {
@@ -208,8 +211,10 @@ fn entry<'a>(
     reader: &mut Reader<'a>,
     builder: &mut PushBuilder<'a>,
 ) -> Result<Result<(), ContentError>, WireError> {
-    let (mut ts_ns, mut line) = (MISSING_TS_NS, Cow::Borrowed::<[u8]>(&[]));
-    let (mut position, mut error) = (0, None::<ContentError>);
+    let mut ts_ns = MISSING_TS_NS;
+    let mut line = Cow::Borrowed::<[u8]>(&[]);
+    let mut position = 0;
+    let mut error = None::<ContentError>;
     let mut has_item = reader.next_item(true)?;
     while has_item {
         let is_string = reader.peek_token() == b'"';

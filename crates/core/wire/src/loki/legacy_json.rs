@@ -37,7 +37,8 @@ fn stream<'a>(reader: &mut Reader<'a>, streams: &mut StreamsBuilder<'a>) -> Resu
 }
 
 fn entry<'a>(reader: &mut Reader<'a>, builder: &mut PushBuilder<'a>) -> Result<(), WireError> {
-    let (mut ts_ns, mut line) = (MISSING_TS_NS, Cow::Borrowed::<[u8]>(&[]));
+    let mut ts_ns = MISSING_TS_NS;
+    let mut line = Cow::Borrowed::<[u8]>(&[]);
     reader.read_struct("push.Entry", |reader, name| {
         if name.eq_ignore_ascii_case(b"ts") {
             ts_ns = timestamp(reader).map_err(|error| error.with_prefix("Timestamp: "))?;

@@ -17,7 +17,8 @@ use model::varint;
 /// [`base::ErrorKind::Invalid`] with the text of Go's protobuf decoder or of Prometheus' label parser,
 /// [`base::ErrorKind::Limit`] when the body would take too much memory.
 pub fn push(body: &[u8]) -> Result<Push<'_>, WireError> {
-    let (mut streams, budget) = (StreamsBuilder::default(), DecodeBudget::new(body.len()));
+    let mut streams = StreamsBuilder::default();
+    let budget = DecodeBudget::new(body.len());
     let mut fields = FieldReader::new(body, "PushRequest");
     while let Some(field) = fields.next_field()? {
         if let Some(labels) = request_field(field, &budget, &mut streams.push)? {
@@ -61,7 +62,8 @@ impl<'p, 'a> RawStream<'p, 'a> {
 /// # Errors
 /// The errors of [`push`], except for errors in labels.
 pub fn each_stream<'a>(body: &'a [u8], mut visit: impl FnMut(RawStream<'_, 'a>)) -> Result<(), WireError> {
-    let (mut builder, budget) = (PushBuilder::default(), DecodeBudget::new(body.len()));
+    let mut builder = PushBuilder::default();
+    let budget = DecodeBudget::new(body.len());
     let mut fields = FieldReader::new(body, "PushRequest");
     while let Some(field) = fields.next_field()? {
         if let Some(labels) = request_field(field, &budget, &mut builder)? {
@@ -154,7 +156,8 @@ const SAFE_SECONDS_END: u64 = i64::MAX as u64 / NANOS_PER_SECOND;
 
 /// Decodes a `LabelPairAdapter`.
 fn label_pair(value: FieldValue<'_>) -> Result<(&[u8], &[u8]), WireError> {
-    let (mut name, mut text): (&[u8], &[u8]) = (b"", b"");
+    let mut name: &[u8] = b"";
+    let mut text: &[u8] = b"";
     let mut fields = FieldReader::new(value.bytes("StructuredMetadata")?, "LabelPairAdapter");
     while let Some((number, value)) = fields.next_field()? {
         match number {
@@ -174,7 +177,8 @@ const SECONDS_END: i64 = 253_402_300_800;
 
 /// Decodes a `google.protobuf.Timestamp`.
 fn timestamp(value: FieldValue<'_>) -> Result<i64, WireError> {
-    let (mut seconds, mut nanos) = (0, 0);
+    let mut seconds = 0;
+    let mut nanos = 0;
     let mut fields = FieldReader::new(value.bytes("Timestamp")?, "Timestamp");
     while let Some((number, value)) = fields.next_field()? {
         match number {

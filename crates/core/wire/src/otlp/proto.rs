@@ -12,7 +12,8 @@ use crate::protobuf::{FieldReader, FieldValue};
 /// [`base::ErrorKind::Invalid`] with the text of Go's protobuf decoder, [`base::ErrorKind::Limit`] when the request would take
 /// too much memory.
 pub fn logs(body: &[u8]) -> Result<LogsData<'_>, WireError> {
-    let (mut logs, budget) = (LogsData::default(), &DecodeBudget::new(body.len()));
+    let mut logs = LogsData::default();
+    let budget = &DecodeBudget::new(body.len());
     let mut fields = FieldReader::new(body, "ExportLogsServiceRequest");
     while let Some((number, value)) = fields.next_field()? {
         if number == 1 {

@@ -150,7 +150,8 @@ fn labels_of_the_agent_stay_labels() {
     let body = encode_logs::logs(&[(labels.as_ref(), vec![line])]);
     let translated = |rules: Value| {
         let config: OtlpConfig = serde_json::from_value(rules).unwrap();
-        let (rules, budget) = (AttributeRules::new(&config).unwrap(), DecodeBudget::new(body.len()));
+        let rules = AttributeRules::new(&config).unwrap();
+        let budget = DecodeBudget::new(body.len());
         to_json(&translate::to_push(proto::logs(&body).unwrap(), &rules, &[], 77, &budget).unwrap())
     };
     assert_eq!(translated(json!({}))[0][0], json!(["job=varlogs", "secret=s", "service_name=shop"]));

@@ -64,7 +64,8 @@ fn translate_resource<'a>(
     let is_service_name =
         |pair: &KeyValue<'_>| pair.key.as_ref() == b"service.name" && !pair.value.text().is_empty();
     let mut has_service_name = discover_service_name.is_empty() || attributes.iter().any(is_service_name);
-    let (mut labels, mut metadata) = (LabelMap::new(), Vec::new());
+    let mut labels = LabelMap::new();
+    let mut metadata = Vec::new();
     for attribute in attributes {
         match rules.resource(&attribute.key, are_labels) {
             AttributeAction::Drop => {}

@@ -95,7 +95,8 @@ pub fn answer<M: AsRef<[u8]>>(result: Result<&[M], &PushError>) -> Answer {
     let mut headers = HeaderMap::new();
     headers.insert(header::CONTENT_TYPE, HeaderValue::from_static("application/grpc"));
     headers.insert("grpc-accept-encoding", HeaderValue::from_static("identity,gzip,deflate,snappy,zstd"));
-    let (mut body, mut trailers) = (Vec::new(), None);
+    let mut body = Vec::new();
+    let mut trailers = None;
     match result {
         Ok(messages) => {
             for message in messages {

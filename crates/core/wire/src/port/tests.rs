@@ -55,11 +55,14 @@ fn each_protocol_has_its_answers() {
         error: Some(PushError::bad_request("bad")),
         ..PushOutcome::default()
     };
-    let (all, nothing) = (PushOutcome::default(), PushOutcome { stored: 0, ..partial() });
+    let all = PushOutcome::default();
+    let nothing = PushOutcome { stored: 0, ..partial() };
     let limited = PushError::new(StatusCode::TOO_MANY_REQUESTS, "slower");
-    let (json, grpc) = (headers(&[("content-type", "application/json")]), headers(&[]));
+    let json = headers(&[("content-type", "application/json")]);
+    let grpc = headers(&[]);
     let text = "text/plain; charset=utf-8";
-    let (of_json, of_grpc) = ("application/json", "application/grpc");
+    let of_json = "application/json";
+    let of_grpc = "application/grpc";
     let metrics = Protocol::Otlp(Signal::Sample);
     // Protocol and headers; then status, content type and body after a full and a partial success, if nothing was stored, and
     // above the rate limit.

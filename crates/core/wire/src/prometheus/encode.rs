@@ -88,7 +88,8 @@ fn put_buckets(out: &mut Vec<u8>, is_integer: bool, buckets: &Buckets, numbers: 
         put_floats(out, numbers[2], &buckets.counts);
         return;
     }
-    let (mut packed, mut last) = (Vec::new(), 0i64);
+    let mut packed = Vec::new();
+    let mut last = 0i64;
     for count in &buckets.counts {
         varint::put(&mut packed, zigzag((*count as i64).wrapping_sub(last)));
         last = *count as i64;

@@ -20,7 +20,8 @@ pub(crate) struct BucketCounts {
 pub(super) fn histogram(bytes: &[u8]) -> Result<(i64, Histogram), WireError> {
     let mut ts_ms = 0;
     let mut out = Histogram { is_integer: true, ..Histogram::default() };
-    let (mut negative, mut positive) = (BucketCounts::default(), BucketCounts::default());
+    let mut negative = BucketCounts::default();
+    let mut positive = BucketCounts::default();
     let mut fields = FieldReader::new(bytes, "Histogram");
     while let Some((number, value)) = fields.next_field()? {
         match number {

@@ -43,7 +43,8 @@ pub struct ReadRequest {
 /// # Errors
 /// [`base::ErrorKind::Invalid`] for a damaged request or an invalid regular expression.
 pub fn read_request(body: &[u8]) -> Result<ReadRequest, WireError> {
-    let (mut queries, mut first_type) = (Vec::new(), None);
+    let mut queries = Vec::new();
+    let mut first_type = None;
     let mut fields = FieldReader::new(body, "ReadRequest");
     while let Some((number, value)) = fields.next_field()? {
         match (number, value) {
@@ -77,7 +78,9 @@ fn query(bytes: &[u8]) -> Result<ReadQuery, WireError> {
 }
 
 fn matcher(bytes: &[u8]) -> Result<Matcher, WireError> {
-    let (mut op, mut name, mut text) = (MatchOp::Equal, &b""[..], &b""[..]);
+    let mut op = MatchOp::Equal;
+    let mut name = &b""[..];
+    let mut text = &b""[..];
     let mut fields = FieldReader::new(bytes, "LabelMatcher");
     while let Some((number, value)) = fields.next_field()? {
         match number {

@@ -80,7 +80,8 @@ impl<'a> SimpleGroup<'a> {
 /// the labels. Returns `None` unless the message has strictly ascending labels of up to about a hundred ASCII characters, and one float.
 #[inline(always)]
 fn read(message: &[u8], input: &[u8], out: &mut [u8]) -> Option<(SimpleSeries<'static>, usize)> {
-    let (mut rest, mut written) = (input, 0);
+    let mut rest = input;
+    let mut written = 0;
     let mut series = SimpleSeries::default();
     let mut last = Name::default();
     // Each label must have the bytes `FIELD_1 length FIELD_1 name_len name FIELD_2 value_len value`.

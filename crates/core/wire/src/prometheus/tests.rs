@@ -454,7 +454,9 @@ fn empty_messages_do_not_fill_the_memory() {
 fn decodes_read_requests() {
     use crate::protobuf::{put_bytes, put_varint};
     let request = |op, value: &[u8]| {
-        let (mut matcher, mut query, mut body) = (Vec::new(), Vec::new(), Vec::new());
+        let mut matcher = Vec::new();
+        let mut query = Vec::new();
+        let mut body = Vec::new();
         put_varint(&mut matcher, 1, op);
         put_bytes(&mut matcher, 2, b"job");
         put_bytes(&mut matcher, 3, value);
@@ -573,7 +575,8 @@ fn scraped_series_are_simple() {
     assert_eq!(simple_count(series(&labels, &[(5, 1.5)])), 1);
     assert_eq!(simple_count(series(&labels, &[(5, 0.0)])), 1);
     assert_eq!(simple_count(series(&labels, &[(5, 1.5), (6, 1.5)])), 0, "two samples");
-    let (first, last) = (labels[0], labels[3]);
+    let first = labels[0];
+    let last = labels[3];
     assert_eq!(simple_count(series(&[last, first], &[(5, 1.5)])), 0, "not sorted");
     assert_eq!(simple_count(series(&[first, first], &[(5, 1.5)])), 0, "repeated");
     assert_eq!(simple_count(series(&[first, (b"job", b"")], &[(5, 1.5)])), 0, "empty");
@@ -612,7 +615,8 @@ proptest! {
             let mut collector = SimpleCollector::default();
             let read = write_v1::decode(&body, &mut collector).map(|()| collector.collected);
             // Texts are compared, because damage can make a number NaN, which equals nothing.
-            let (read, expected) = (read.map_err(|error| error.to_string()), decode_v1(&body));
+            let read = read.map_err(|error| error.to_string());
+            let expected = decode_v1(&body);
             prop_assert_eq!(format!("{read:?}"), format!("{expected:?}"));
         }
     }

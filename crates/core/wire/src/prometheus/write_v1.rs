@@ -14,7 +14,8 @@ use crate::series::{Exemplar, Label, MetricMetadata, MetricType, Series, SeriesV
 /// the series before the error.
 pub fn decode(body: &[u8], visitor: &mut impl SeriesVisitor) -> Result<(), WireError> {
     // Reused for all series.
-    let (mut buffer, mut group) = (Series::default(), SimpleGroup::default());
+    let mut buffer = Series::default();
+    let mut group = SimpleGroup::default();
     let mut rest = body;
     // Alternate between the fast path, which reads a group of simple series, and the general decoder. A group
     // that is not full has stopped at the end of the body or at a field that is not a simple series, so that
@@ -86,7 +87,8 @@ fn label(bytes: &[u8]) -> Result<Label<'_>, WireError> {
 
 /// Decodes a sample: Unix milliseconds and value.
 fn sample(bytes: &[u8]) -> Result<(i64, f64), WireError> {
-    let (mut ts_ms, mut sample) = (0, 0.0);
+    let mut ts_ms = 0;
+    let mut sample = 0.0;
     let mut fields = FieldReader::new(bytes, "Sample");
     while let Some((number, value)) = fields.next_field()? {
         match number {

@@ -127,7 +127,9 @@ impl<'a> SymbolTable<'a> {
 /// Decodes a sample into its counter's start time, its timestamp and its value. Times are Unix milliseconds. Older senders put the start
 /// time in the series instead.
 fn sample(bytes: &[u8]) -> Result<(i64, (i64, f64)), WireError> {
-    let (mut start_ms, mut ts_ms, mut sample) = (0, 0, 0.0);
+    let mut start_ms = 0;
+    let mut ts_ms = 0;
+    let mut sample = 0.0;
     let mut fields = FieldReader::new(bytes, "Sample");
     while let Some((number, value)) = fields.next_field()? {
         match number {

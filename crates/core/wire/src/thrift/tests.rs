@@ -58,7 +58,8 @@ impl Item {
             Self::Struct(fields) => {
                 let mut last = 0;
                 for (id, value) in fields {
-                    let (code, delta) = (value.code(protocol), id - last);
+                    let code = value.code(protocol);
+                    let delta = id - last;
                     if is_binary {
                         out.push(code);
                         out.extend(id.to_be_bytes());
@@ -107,7 +108,8 @@ impl Item {
                 Self::List((0..count).map(|_| Self::read(reader, kind)).collect::<Result<_, _>>()?)
             }
             Type::Struct => {
-                let (mut fields, mut values) = (Fields::default(), Vec::new());
+                let mut fields = Fields::default();
+                let mut values = Vec::new();
                 while let Some((id, kind)) = reader.next_field(&mut fields)? {
                     values.push((id, Self::read(reader, kind)?));
                 }

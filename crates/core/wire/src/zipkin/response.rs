@@ -92,7 +92,8 @@ fn put_span(out: &mut Vec<u8>, origin: &Origin, span: &Span) {
 }
 
 fn put_endpoint(out: &mut Vec<u8>, key: &str, service: &str, attributes: &Attributes, names: [&str; 3]) {
-    let (ip, port) = (text_of(attributes, names[1]), text_of(attributes, names[2]));
+    let ip = text_of(attributes, names[1]);
+    let port = text_of(attributes, names[2]);
     if service.is_empty() && ip.is_none() && port.is_none() {
         return;
     }

@@ -94,7 +94,8 @@ pub fn json(body: &[u8]) -> Result<DecodedTraces, WireError> {
 }
 
 fn json_span(reader: &mut Reader<'_>) -> Result<ZipkinSpan, WireError> {
-    let (mut out, mut times) = (ZipkinSpan::default(), Times::default());
+    let mut out = ZipkinSpan::default();
+    let mut times = Times::default();
     while let Some(name) = reader.next_field()? {
         let builder = &mut out.builder;
         match name.as_ref() {
@@ -142,7 +143,8 @@ fn json_annotation(reader: &mut Reader<'_>) -> Result<Annotation, WireError> {
 /// [`base::ErrorKind::Invalid`] for damaged input; [`base::ErrorKind::Limit`] when the spans would take too much memory.
 pub fn thrift(body: &[u8]) -> Result<DecodedTraces, WireError> {
     let mut reader = thrift::Reader::new(body, Protocol::Binary);
-    let (mut spans, budget) = (SpanCollector::default(), DecodeBudget::new(body.len()));
+    let mut spans = SpanCollector::default();
+    let budget = DecodeBudget::new(body.len());
     let (kind, count) = reader.list()?;
     for _ in 0..count {
         if kind != Type::Struct {
@@ -155,7 +157,9 @@ pub fn thrift(body: &[u8]) -> Result<DecodedTraces, WireError> {
 }
 
 fn thrift_span(reader: &mut thrift::Reader<'_>, budget: &DecodeBudget) -> Result<ZipkinSpan, WireError> {
-    let (mut out, mut times, mut fields) = (ZipkinSpan::default(), Times::default(), Fields::default());
+    let mut out = ZipkinSpan::default();
+    let mut times = Times::default();
+    let mut fields = Fields::default();
     while let Some((number, kind)) = reader.next_field(&mut fields)? {
         let span = &mut out.builder.span;
         match (number, kind) {
@@ -187,7 +191,8 @@ fn thrift_span(reader: &mut thrift::Reader<'_>, budget: &DecodeBudget) -> Result
 }
 
 fn thrift_annotation(reader: &mut thrift::Reader<'_>) -> Result<Annotation, WireError> {
-    let (mut out, mut fields) = (Annotation::default(), Fields::default());
+    let mut out = Annotation::default();
+    let mut fields = Fields::default();
     while let Some((number, kind)) = reader.next_field(&mut fields)? {
         match (number, kind) {
             (1, Type::I64) => out.time_us = reader.integer(kind)?,
@@ -201,8 +206,10 @@ fn thrift_annotation(reader: &mut thrift::Reader<'_>) -> Result<Annotation, Wire
 
 fn thrift_binary_annotation(reader: &mut thrift::Reader<'_>) -> Result<Annotation, WireError> {
     // The default type, 6, is `STRING`.
-    let (mut out, mut fields, mut value, mut value_type) =
-        (Annotation::default(), Fields::default(), &[][..], 6);
+    let mut out = Annotation::default();
+    let mut fields = Fields::default();
+    let mut value = &[][..];
+    let mut value_type = 6;
     while let Some((number, kind)) = reader.next_field(&mut fields)? {
         match (number, kind) {
             (1, Type::Binary) => out.key = to_text(reader.binary()?.into()),
@@ -230,7 +237,8 @@ fn annotation_text(value_type: i64, value: &[u8]) -> String {
 }
 
 fn thrift_endpoint(reader: &mut thrift::Reader<'_>) -> Result<Endpoint, WireError> {
-    let (mut endpoint, mut fields) = (Endpoint::default(), Fields::default());
+    let mut endpoint = Endpoint::default();
+    let mut fields = Fields::default();
     while let Some((number, kind)) = reader.next_field(&mut fields)? {
         match (number, kind) {
             (1, Type::I32) => {

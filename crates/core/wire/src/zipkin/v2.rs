@@ -62,7 +62,8 @@ fn json_span(reader: &mut Reader<'_>) -> Result<ZipkinSpan, WireError> {
 }
 
 fn json_annotation(reader: &mut Reader<'_>) -> Result<(i64, String), WireError> {
-    let (mut time_us, mut value) = (0, String::new());
+    let mut time_us = 0;
+    let mut value = String::new();
     while let Some(name) = reader.next_field()? {
         match name.as_ref() {
             b"timestamp" => time_us = json_integer(reader)?,
@@ -78,7 +79,8 @@ fn json_annotation(reader: &mut Reader<'_>) -> Result<(i64, String), WireError> 
 /// # Errors
 /// [`base::ErrorKind::Invalid`] for malformed protobuf; [`base::ErrorKind::Limit`] when the spans would take too much memory.
 pub fn proto(body: &[u8]) -> Result<DecodedTraces, WireError> {
-    let (mut spans, budget) = (SpanCollector::default(), DecodeBudget::new(body.len()));
+    let mut spans = SpanCollector::default();
+    let budget = DecodeBudget::new(body.len());
     let mut fields = FieldReader::new(body, "ListOfSpans");
     while let Some((number, value)) = fields.next_field()? {
         if number == 1 {
@@ -142,7 +144,8 @@ fn proto_endpoint(bytes: &[u8]) -> Result<Endpoint, WireError> {
 }
 
 fn proto_annotation(bytes: &[u8]) -> Result<(i64, String), WireError> {
-    let (mut time_us, mut text) = (0, String::new());
+    let mut time_us = 0;
+    let mut text = String::new();
     let mut fields = FieldReader::new(bytes, "Annotation");
     while let Some((number, value)) = fields.next_field()? {
         match number {

@@ -11,7 +11,8 @@ use wire::agents::DetailRequest;
 impl Holder for DetailRequests {
     fn erase<'a>(&'a self, erasure: &'a Erasure) -> BoxFuture<'a, Result<()>> {
         Box::pin(async move {
-            let (tenant, is_due) = (erasure.tenant(), erasure.stage == ErasureStage::Due);
+            let tenant = erasure.tenant();
+            let is_due = erasure.stage == ErasureStage::Due;
             // An expired request is never shown, although it stays in the document until the next write.
             if !is_due && self.now_ms() - erasure.created_ns / MS_NS >= OPEN_MS {
                 return Ok(());

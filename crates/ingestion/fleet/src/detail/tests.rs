@@ -10,7 +10,8 @@ const SHOP: &str = r#"{app="shop"}"#;
 
 /// Two nodes with one bucket, and a tenant whose agent has reported to the second.
 async fn nodes() -> (Clock, [DetailRequests; 2], Tenant) {
-    let (clock, documents) = (Clock::manual(NOW_MS * MS_NS), Documents::in_memory(StateKind::DetailRequests));
+    let clock = Clock::manual(NOW_MS * MS_NS);
+    let documents = Documents::in_memory(StateKind::DetailRequests);
     let quotas = Quotas::fixed(Limits { max_agents_count: 2, ..Limits::default() });
     let nodes = [(); 2].map(|()| DetailRequests::new(documents.clone(), clock.clone(), quotas.clone()));
     let tenant = Tenant::new("a").unwrap();
@@ -21,7 +22,8 @@ async fn nodes() -> (Clock, [DetailRequests; 2], Tenant) {
 #[tokio::test]
 async fn a_request_reaches_the_agents_of_its_tenant_at_another_node_for_an_hour() {
     let (clock, [first, second], tenant) = nodes().await;
-    let (other, range) = (Tenant::new("ab").unwrap(), (NOW_MS - RANGE_MS, NOW_MS));
+    let other = Tenant::new("ab").unwrap();
+    let range = (NOW_MS - RANGE_MS, NOW_MS);
     assert_eq!(
         first.ask(&other, SHOP, range, DetailOrigin::User).await.unwrap_err().kind(),
         ErrorKind::Missing

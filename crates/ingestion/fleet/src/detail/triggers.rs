@@ -95,7 +95,8 @@ pub fn for_query(query: &str, range: TimeRange, now_ns: i64) -> Option<Selection
     if !log.matchers.iter().any(names_debug) && !log.stages.iter().any(is_asking) {
         return None;
     }
-    let (now_ms, end_ms) = (now_ns / MS_NS, range.end_ns / MS_NS);
+    let now_ms = now_ns / MS_NS;
+    let end_ms = range.end_ns / MS_NS;
     // A query that ends at about the present is likely to be repeated, so extend the range into the future.
     let end_ms = if end_ms > now_ms - AHEAD_MS / 2 { now_ms + AHEAD_MS } else { end_ms };
     Some((selector_text(&log.matchers), ((range.start_ns / MS_NS).max(end_ms - RANGE_MS), end_ms)))

@@ -62,7 +62,8 @@ pub fn sample_span(rate: f64, context: &RowContext<'_>, row: RowRef<'_>) -> Resu
     // Earlier rules use the same hash, so this rule chooses only among the positions that they have kept. For
     // example, after a rule with the rate 0.5, a rate of 0.1 keeps a fifth of the remaining spans.
     let draw = Draw::new(rate / context.kept_rate, position / context.kept_rate);
-    let (mut span, mut body) = (Span::decode_body(row.ts_ns, row.body).ok_or_else(damaged)?, Vec::new());
+    let mut span = Span::decode_body(row.ts_ns, row.body).ok_or_else(damaged)?;
+    let mut body = Vec::new();
     span.details.trace_state = state.after(draw).write(head.trace_state);
     span.encode_body(&mut body);
     Ok(Some(RowChange { body: Some(body), ..RowChange::default() }))

@@ -49,7 +49,8 @@ fn decode(message: &[u8]) -> Result<Vec<Claim>> {
 impl LineSpacer {
     /// Grants a timestamp from this node's table to each claim in `message`, and returns the encoded answer.
     pub fn answer(&self, message: &[u8], now_ns: i64) -> Result<Vec<u8>> {
-        let (mut claims, [_, coarse]) = (decode(message)?, &self.tables);
+        let mut claims = decode(message)?;
+        let [_, coarse] = &self.tables;
         let mut table = coarse.lock();
         for claim in &mut claims {
             table.expire(now_ns);
@@ -62,7 +63,8 @@ impl LineSpacer {
     /// Moves the lines of `batch` to the times that the cluster grants to their `claims`. The streams keep their positions.
     pub async fn settle(&self, batch: Batch, claims: &[Claim]) -> Result<Batch> {
         let Some(shared) = &self.shared else { return Ok(batch) };
-        let (now_ns, mut granted) = (batch.received_ns(), Vec::new());
+        let now_ns = batch.received_ns();
+        let mut granted = Vec::new();
         let local = |message: &[u8]| self.answer(message, now_ns);
         for part in claims.chunks(MESSAGE_CLAIMS_MAX) {
             granted.extend(decode(&shared.relay(batch.tenant(), encode(part), &local).await?)?);

@@ -114,7 +114,8 @@ fn distinct_lines_stay_distinct_and_retries_add_none_however_they_are_divided_am
                 _ => LineSpacer::in_cluster(secret, tables.clone()),
             };
             let nodes: Vec<LineSpacer> = (0..node_count).map(node).collect();
-            let (mut stored, mut turns) = (StoredRows::new(), nodes.iter().cycle());
+            let mut stored = StoredRows::new();
+            let mut turns = nodes.iter().cycle();
             for push_lines in [7, 1, 50] {
                 for part in lines.chunks(push_lines) {
                     stored.extend(push(turns.next().unwrap(), &rules, part));
@@ -140,7 +141,8 @@ fn times_tell_nothing_about_masked_values() {
 
 #[test]
 fn forgotten_lines_are_not_stored_twice_and_tables_are_bounded() {
-    let (rules, spacer) = (compile(&[MASK]), LineSpacer::default());
+    let rules = compile(&[MASK]);
+    let spacer = LineSpacer::default();
     let stored = push(&spacer, &rules, &logins(0..50));
     let retry = push_at(&spacer, &rules, &logins(25..50), SECOND_NS + GENERATION_NS);
     assert_eq!(retry.first().map(|(_, offset_ns, _)| *offset_ns), Some(25));
@@ -165,7 +167,8 @@ fn parsed_lines_that_stay_distinct_keep_their_times_in_a_cluster() {
 
 #[test]
 fn a_run_of_repeats_goes_on_in_the_next_request_at_another_node() {
-    let (rules, tables) = (compile(&[]), Arc::new(Tables::default()));
+    let rules = compile(&[]);
+    let tables = Arc::new(Tables::default());
     for (repeats, expected) in [(Repeats::Copies, 1), (Repeats::InRequest, 13), (Repeats::AcrossRequests, 25)]
     {
         let mut stored = StoredRows::new();
@@ -197,11 +200,13 @@ proptest::proptest! {
             true => LineSpacer::in_cluster(Some("a shared secret!"), Arc::new(Tables::default())),
             false => LineSpacer::default(),
         };
-        let (spacer, rules) = (start(), &RULES[usize::from(has_rule)]);
+        let spacer = start();
+        let rules = &RULES[usize::from(has_rule)];
         let stored = store(&spacer, rules, &lines, SECOND_NS, repeats);
         let expected = if are_copies { BTreeSet::from_iter(&lines).len() } else { lines.len() };
         proptest::prop_assert_eq!(BTreeSet::from_iter(&stored).len(), expected);
-        let (mut seen, mut latest_ns) = (BTreeSet::new(), HashMap::default());
+        let mut seen = BTreeSet::new();
+        let mut latest_ns = HashMap::default();
         for (line, (_, stored_ns, _)) in lines.iter().zip(&stored).filter(|(line, _)| seen.insert(*line) || !are_copies) {
             proptest::prop_assert!(latest_ns.insert((&line.0, line.1), *stored_ns) <= Some(*stored_ns));
         }
@@ -216,7 +221,9 @@ proptest::proptest! {
         (lost_at, lost_table, returns) in (0..12usize, 0..2usize, proptest::bool::ANY),
     ) {
         static RULES: LazyLock<RuleSet> = LazyLock::new(|| compile(&[REPLACE]));
-        let (tables, mut stored, mut sent) = (Arc::new(Tables::default()), StoredRows::new(), BTreeSet::new());
+        let tables = Arc::new(Tables::default());
+        let mut stored = StoredRows::new();
+        let mut sent = BTreeSet::new();
         for (at, (first, count)) in pushes.into_iter().enumerate() {
             if at == lost_at {
                 let mut nodes = tables.0.lock();

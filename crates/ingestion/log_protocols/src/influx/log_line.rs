@@ -95,7 +95,8 @@ fn metadata(
         Value::Text(text) => (&**key, text.to_vec()),
         other => (&**key, json_value(other).trim_matches('"').into()),
     });
-    let (mut metadata, mut bytes) = (BTreeMap::new(), 0);
+    let mut metadata = BTreeMap::new();
+    let mut bytes = 0;
     for (key, value) in tags.chain(fields) {
         let name = label_name(key)?;
         bytes += name.len() + value.len();

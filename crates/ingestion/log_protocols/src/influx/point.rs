@@ -44,7 +44,8 @@ pub fn lines(message: &[u8]) -> impl Iterator<Item = (usize, &[u8])> {
     let mut rest = message.strip_prefix("\u{feff}".as_bytes()).unwrap_or(message);
     let all = std::iter::from_fn(move || {
         rest = rest.trim_ascii_start();
-        let (offset, line) = (message.len() - rest.len(), first_line(rest));
+        let offset = message.len() - rest.len();
+        let line = first_line(rest);
         rest = &rest[line.len()..];
         (!line.is_empty()).then_some((offset, line))
     });
@@ -54,7 +55,8 @@ pub fn lines(message: &[u8]) -> impl Iterator<Item = (usize, &[u8])> {
 /// Returns the start of `text` up to the first line break outside a string. The end is found before parsing, so that the text in the
 /// strings of an invalid point is never taken for further points.
 pub fn first_line(text: &[u8]) -> &[u8] {
-    let (mut at, mut is_in_fields) = (0, false);
+    let mut at = 0;
+    let mut is_in_fields = false;
     loop {
         match &text[at..] {
             [] | [b'\n', ..] => return &text[..at],
@@ -87,7 +89,8 @@ fn unescape<'a>(text: &'a [u8], escaped: &[u8]) -> Cow<'a, [u8]> {
     if !text.contains(&b'\\') {
         return text.into();
     }
-    let (mut bytes, mut plain) = (text.iter().copied().peekable(), Vec::with_capacity(text.len()));
+    let mut bytes = text.iter().copied().peekable();
+    let mut plain = Vec::with_capacity(text.len());
     while let Some(byte) = bytes.next() {
         plain.push(bytes.next_if(|next| byte == b'\\' && escaped.contains(next)).unwrap_or(byte));
     }
@@ -145,7 +148,9 @@ fn number<T: std::str::FromStr>(digits: &[u8]) -> Option<T> {
 impl<'a> Point<'a> {
     pub fn parse(line: &'a [u8], options: &Options) -> Result<Self, Problem> {
         let mut cursor = Cursor(line.trim_ascii_end());
-        let (measurement, mut tags, mut fields) = (cursor.name(false)?, Vec::new(), Vec::new());
+        let measurement = cursor.name(false)?;
+        let mut tags = Vec::new();
+        let mut fields = Vec::new();
         if !(1..=MEASUREMENT_BYTES_MAX).contains(&measurement.len()) {
             return Err("the measurement must have 1 to 1024 bytes");
         }

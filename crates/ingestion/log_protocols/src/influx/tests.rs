@@ -153,7 +153,8 @@ fn escaped(text: &str, special: &str) -> String {
 proptest! {
     #[test]
     fn escaped_texts_come_back(name in r#"[aé ,="\\]{1,6}"#, text in r#"[aé ,="\\\n#]{1,8}"#) {
-        let (key, string) = (escaped(&name, " ,=\\"), escaped(&text, "\"\\"));
+        let key = escaped(&name, " ,=\\");
+        let string = escaped(&text, "\"\\");
         let found = rows(&format!("{key},{key}={key} {key}=1\nm msg=\"{string}\"\n"), options());
         prop_assert_eq!(found.samples, [format!("{name}_{name}|{name}={name} 1 @0")]);
         prop_assert_eq!(found.lines, [format!("measurement=m|service_name=m [] {text} @0")]);
@@ -161,7 +162,9 @@ proptest! {
 
     #[test]
     fn each_point_is_the_last_of_its_millisecond_or_a_log_line(points in prop::collection::vec((0..2, 0..12_i64), 0..30)) {
-        let (mut text, mut samples, mut lines) = (String::new(), Vec::new(), Vec::new());
+        let mut text = String::new();
+        let mut samples = Vec::new();
+        let mut lines = Vec::new();
         for (at, (name, quarter)) in points.iter().enumerate() {
             text += &format!("m{name} v={at} {}\n", NOW_NS + quarter * 250_000);
             let mut rivals = points.iter().enumerate().filter(|(_, other)| (other.0, other.1 / 4) == (*name, quarter / 4));

@@ -49,7 +49,8 @@ impl Interner {
         if let Some(id) = self.ids.get(text) {
             return *id;
         }
-        let (id, text) = (self.texts.len() as u32, Arc::<[u8]>::from(text));
+        let id = self.texts.len() as u32;
+        let text = Arc::<[u8]>::from(text);
         self.bytes += text.len() + ENTRY_BYTES;
         self.ids.insert(text.clone(), id);
         self.texts.push(text);
@@ -93,7 +94,8 @@ impl Write {
     /// The points need more memory than the options allow.
     pub fn decode(message: &[u8], options: Options) -> Result<Self, WireError> {
         let mut write = Self { options, ..Self::default() };
-        let (mut labels, mut buffer) = (LabelsBuilder::default(), Vec::new());
+        let mut labels = LabelsBuilder::default();
+        let mut buffer = Vec::new();
         for (offset, line) in point::lines(message) {
             match Point::parse(line, &write.options) {
                 Ok(point) => write.add(&point, offset, &mut labels, &mut buffer)?,
@@ -222,7 +224,8 @@ impl Write {
         message: &[u8],
         visit: &mut dyn FnMut(&Push<'_>) -> Result<(), WireError>,
     ) -> Result<(), WireError> {
-        let (mut push, mut bytes) = (PushBuilder::default(), 0);
+        let mut push = PushBuilder::default();
+        let mut bytes = 0;
         for offset in &self.logged {
             let line = point::first_line(message.get(*offset..).unwrap_or_default()).trim_ascii_end();
             let point = Point::parse(line, &self.options).map_err(WireError::invalid)?;

@@ -53,7 +53,8 @@ fn a_retry_gets_the_same_times_in_any_batches_and_a_repeat_gets_new_ones() {
 
 #[test]
 fn a_document_with_an_id_keeps_its_time() {
-    let (tracker, action) = (RepeatTracker::new(START_NS, 1), "{\"create\":{\"_id\":1}}\n");
+    let tracker = RepeatTracker::new(START_NS, 1);
+    let action = "{\"create\":{\"_id\":1}}\n";
     let both = format!("{action}{}{action}{{}}", body(&[-1]));
     for (after_s, arrival_s) in [(1, 1), (300, 1), (599, 1), (1300, 1300)] {
         assert_eq!(stored(&tracker, &both, after_s), [-SECOND_NS, arrival_s * SECOND_NS]);
@@ -73,9 +74,11 @@ proptest! {
             tracker
         };
         let mut trackers: Vec<_> = (0..nodes).map(|node| start(0, node)).collect();
-        let (mut store, mut count) = (BTreeSet::new(), 0);
+        let mut store = BTreeSet::new();
+        let mut count = 0;
         for ((node, ages, failures, restart), now_s) in requests.into_iter().zip(1..) {
-            let (node, seconds) = (node % nodes, ages.iter().map(|age| now_s + age).collect::<Vec<_>>());
+            let node = node % nodes;
+            let seconds = ages.iter().map(|age| now_s + age).collect::<Vec<_>>();
             if restart == 0 {
                 trackers[node] = start(now_s, node);
             }

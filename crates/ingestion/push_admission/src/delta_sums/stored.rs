@@ -68,8 +68,8 @@ async fn read_last_runs(
     if idle().next().is_none() {
         return Ok(());
     }
-    let (mut runs, mut last_runs) =
-        (parts.select.select(selection(parts, tenant, idle(), range)?), BTreeMap::new());
+    let mut runs = parts.select.select(selection(parts, tenant, idle(), range)?);
+    let mut last_runs = BTreeMap::new();
     while let Some(run) = runs.try_next().await? {
         let fingerprint = run.stream.fingerprint;
         if sums.get(&fingerprint).is_some_and(|sum| sum.runs.is_empty()) {

@@ -96,7 +96,8 @@ impl Point {
     /// Whether this sample was written without knowledge of `last`, which indicates a second writer. A single writer stores one sample per
     /// timestamp, and its sum only decreases by resetting to 0 or in a sample that carries [`MARK`].
     fn contradicts(&self, last: &Self) -> bool {
-        let (new, old) = (count(&self.sample), count(&last.sample));
+        let new = count(&self.sample);
+        let old = count(&last.sample);
         if self.ts_ms == last.ts_ms {
             self.body != last.body
         } else {
@@ -247,7 +248,8 @@ impl Sum {
     /// Repeats the value of `last` at the start of a `delta` that follows a pause. Otherwise a query window that contains the delta may
     /// have no earlier sample to compute the increase from.
     fn baseline_after_pause(&self, last: &Point, delta: &Delta) -> Option<Point> {
-        let (start_ms, end_ms) = (delta.start_ms?, delta.id.end_ms);
+        let start_ms = delta.start_ms?;
+        let end_ms = delta.id.end_ms;
         // SDKs export nothing for an idle counter. A gap alone is no pause, because some senders begin an interval with its first event.
         let has_gap = start_ms.saturating_sub(last.ts_ms) > end_ms.saturating_sub(start_ms).max(0) / 2;
         let regular_ms = REGULAR_DISTANCE_MAX_MS.min(self.distance_min_ms.unwrap_or(0).saturating_mul(3) / 2);

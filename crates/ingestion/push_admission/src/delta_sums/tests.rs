@@ -31,11 +31,13 @@ fn process(store: &MemoryStore) -> DeltaSums {
 }
 
 fn batch(deltas: &[(i64, i64, Sample)]) -> Batch {
-    let (tenant, limits) = (Tenant::single(), Limits::default());
+    let tenant = Tenant::single();
+    let limits = Limits::default();
     let mut admission =
         SampleAdmission::new(&tenant, &limits, (START_MS + 3 * DAY_S * 1000) * MS_NS, 1 << 20);
     for (start_s, end_s, sample) in deltas {
-        let (labels, starts_ms) = (vec![(&b"__name__"[..], &b"hits"[..])], vec![START_MS + start_s * 1000]);
+        let labels = vec![(&b"__name__"[..], &b"hits"[..])];
+        let starts_ms = vec![START_MS + start_s * 1000];
         let mut series = Series { labels, starts_ms, is_delta: true, ..Series::default() };
         match sample {
             Sample::Histogram(histogram) => {
@@ -118,7 +120,8 @@ async fn a_sum_begins_again_after_an_idle_day_and_after_a_value_that_is_no_numbe
 
 #[tokio::test]
 async fn the_sender_learns_of_deltas_that_are_too_late() {
-    let (store, newest) = (MemoryStore::new(), (2 * DAY_S, 2 * DAY_S + 1, 1.0));
+    let store = MemoryStore::new();
+    let newest = (2 * DAY_S, 2 * DAY_S + 1, 1.0);
     process(&store).append(floats(&[newest])).await.unwrap();
     let ack =
         process(&store).append(floats(&[(0, 60, 5.0), (2 * DAY_S + 1, 2 * DAY_S + 2, 1.0)])).await.unwrap();
@@ -198,7 +201,8 @@ impl Append for OverloadedStore {
 
 #[tokio::test(start_paused = true)]
 async fn a_slow_search_makes_the_sender_retry_and_resets_no_sum() {
-    let (store, delta) = (MemoryStore::new(), floats(&[(900, 910, 1.0)]));
+    let store = MemoryStore::new();
+    let delta = floats(&[(900, 910, 1.0)]);
     process(&store).append(floats(&[(0, 10, 5.0)])).await.unwrap();
     let error = process_with(&store, OverloadedStore).append(delta.clone()).await.unwrap_err();
     assert_eq!(error.kind(), base::ErrorKind::Busy);
@@ -208,7 +212,8 @@ async fn a_slow_search_makes_the_sender_retry_and_resets_no_sum() {
 
 #[tokio::test]
 async fn late_deltas_do_not_hide_a_limit() {
-    let (store, newest) = (MemoryStore::new(), (2 * DAY_S, 2 * DAY_S + 1, 1.0));
+    let store = MemoryStore::new();
+    let newest = (2 * DAY_S, 2 * DAY_S + 1, 1.0);
     process(&store).append(floats(&[newest])).await.unwrap();
     let ack = process_with(&OverloadedStore, store).append(floats(&[(0, 60, 5.0), newest])).await.unwrap();
     let rejected =
@@ -232,7 +237,8 @@ async fn simultaneous_pushes_of_one_series_take_turns() {
 fn histogram(observations: &[i64], schema: i32) -> Histogram {
     let mut counts = BTreeMap::new();
     observations.iter().for_each(|index| *counts.entry(*index).or_default() += 1.0);
-    let (count, positive) = (observations.len() as f64, to_spans(counts).unwrap());
+    let count = observations.len() as f64;
+    let positive = to_spans(counts).unwrap();
     let mut histogram =
         Histogram { schema: 8, is_integer: true, count, sum: count, positive, ..Histogram::default() };
     reduce_resolution(&mut histogram, schema);
@@ -250,7 +256,8 @@ proptest! {
         // Equal deltas of one interval count as one, so each sender has a bucket of its own.
         observations.iter_mut().zip(0..).for_each(|((values, _), number)| values.push(1000 + 100 * (number % senders)));
         let delta = |number: usize| {
-            let (end_s, (values, schema)) = ((number as i64 / senders + 1) * period_s, &observations[number]);
+            let end_s = (number as i64 / senders + 1) * period_s;
+            let (values, schema) = &observations[number];
             let sample = match is_histogram {
                 true => Sample::Histogram(Box::new(histogram(values, *schema))),
                 // Tenths are not exact, and the senders of one interval differ.
@@ -258,7 +265,8 @@ proptest! {
             };
             (end_s - period_s.min(60), end_s, sample)
         };
-        let (store, runtime) = (MemoryStore::new(), tokio::runtime::Builder::new_current_thread().enable_time().build().unwrap());
+        let store = MemoryStore::new();
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_time().build().unwrap();
         let samples = runtime.block_on(async {
             for push in &pushes {
                 let sums = process(&store);

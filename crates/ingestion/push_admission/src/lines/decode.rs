@@ -111,7 +111,9 @@ fn admit_proto(push: &LinePush, message: &[u8]) -> Result<AdmittedLines, PushErr
     // Estimate the size of the batch. The protobuf framing of a line takes about as many bytes as its time
     // and lengths in a batch, and the extra quarter is for detected levels.
     let mut admission = LineAdmission::new(push.admission_context(), message.len() + message.len() / 4);
-    let (mut invalid, mut has_valid_lines, mut size_check) = (InvalidItems::default(), false, Ok(()));
+    let mut invalid = InvalidItems::default();
+    let mut has_valid_lines = false;
+    let mut size_check = Ok(());
     loki::proto::each_stream(message, |stream| {
         let lookup = push.streams.get(&push.tenant, &push.limits, stream.labels);
         let labels = match lookup.stream {

@@ -154,7 +154,8 @@ fn union<'s>(
     shared: &'s MetadataSet,
     ambiguous: &mut Option<&'s [u8]>,
 ) -> impl Iterator<Item = (&'s [u8], &'s [u8])> {
-    let (mut own, mut shared) = (own.iter().peekable(), shared.iter().peekable());
+    let mut own = own.iter().peekable();
+    let mut shared = shared.iter().peekable();
     std::iter::from_fn(move || {
         let (Some(a), Some(b)) = (own.peek(), shared.peek()) else {
             return own.next().or_else(|| shared.next());

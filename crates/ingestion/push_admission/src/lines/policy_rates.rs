@@ -47,9 +47,11 @@ impl PolicyRates {
         if !policies.any(|own| own.ingestion_rate_mb.is_some()) {
             return Ok(None);
         }
-        let (mut rest, mut wanted) = (TenantStreams::default(), BTreeMap::new());
+        let mut rest = TenantStreams::default();
+        let mut wanted = BTreeMap::new();
         for (position, stream) in batch.streams().enumerate() {
-            let (policy, bytes) = (policies.of_stream(stream.labels), sent_bytes(&stream));
+            let policy = policies.of_stream(stream.labels);
+            let bytes = sent_bytes(&stream);
             let Some(rate_mb) = policy.limits.ingestion_rate_mb else {
                 rest.positions.push(position);
                 rest.bytes += bytes;

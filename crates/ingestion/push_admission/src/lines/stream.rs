@@ -192,8 +192,9 @@ impl<'a> StreamAdmission<'a> {
         };
         let of_tenant = self.blocked_until_ns.map(|until_ns| (LineRejectReason::BlockedIngestion, until_ns));
         let (reason, until_ns) = of_tenant.or_else(of_policy)?;
-        let (tenant, until, code) =
-            (self.tenant, seconds_text(until_ns), self.limits.block_ingestion_status_code);
+        let tenant = self.tenant;
+        let until = seconds_text(until_ns);
+        let code = self.limits.block_ingestion_status_code;
         let policy = if of_tenant.is_some() { String::new() } else { format!(" (policy: '{policy}')") };
         let text = format!(
             "ingestion blocked for user '{tenant}'{policy} until '{until}' with status code '{code}'"
@@ -219,7 +220,8 @@ impl<'a> StreamAdmission<'a> {
     /// Counts the lines in a stream that is rejected as a whole.
     fn count_rejected_stream(&mut self, push: &Push<'_>, stream: &PushStream<'_>) -> LineTotals {
         let mut shared_bytes = SharedBytes::default();
-        let (mut line_bytes, mut metadata_bytes) = (0, 0);
+        let mut line_bytes = 0;
+        let mut metadata_bytes = 0;
         for entry in push.entries(stream) {
             line_bytes += entry.line.len() as u64;
             metadata_bytes += counted_bytes(entry.metadata) + shared_bytes.get(entry.shared_metadata);
@@ -239,7 +241,8 @@ impl<'a> StreamAdmission<'a> {
         batch: &mut BatchBuilder,
         on_rejected: RejectionListener<'_>,
     ) {
-        let (labels, label_level) = (checked.labels(), checked.level());
+        let labels = checked.labels();
+        let label_level = checked.level();
         let mut timestamps = self.limits.increment_duplicate_timestamp.then(TimestampIncrementer::default);
         let mut shared_bytes = SharedBytes::default();
         let mut shared: &[MetadataPair<'_>] = &[];
@@ -364,9 +367,11 @@ impl<'a> StreamAdmission<'a> {
         size: LineSize,
         labels: LabelsRef<'_>,
     ) -> Result<(), LineRejection> {
-        let (limits, ts_ns) = (self.limits, entry.ts_ns);
+        let limits = self.limits;
+        let ts_ns = entry.ts_ns;
         if ts_ns < self.oldest_ns {
-            let (time, oldest) = (seconds_text(ts_ns), seconds_text(self.oldest_ns));
+            let time = seconds_text(ts_ns);
+            let oldest = seconds_text(self.oldest_ns);
             let text = format!(
                 "entry for stream '{labels}' has timestamp too old: {time}, oldest acceptable timestamp is: {oldest}"
             );
@@ -394,8 +399,8 @@ impl<'a> StreamAdmission<'a> {
 
     fn check_metadata(&self, count: usize, bytes: u64, labels: LabelsRef<'_>) -> Result<(), LineRejection> {
         let limits = self.limits;
-        let (bytes_max, count_max) =
-            (limits.max_structured_metadata_size.0, limits.max_structured_metadata_entries_count);
+        let bytes_max = limits.max_structured_metadata_size.0;
+        let count_max = limits.max_structured_metadata_entries_count;
         let (reason, problem, setting, remedy) = if !limits.allow_structured_metadata {
             let problem = "includes structured metadata, but this feature is disallowed".to_owned();
             (LineRejectReason::DisallowedMetadata, problem, "allow_structured_metadata", "enable")

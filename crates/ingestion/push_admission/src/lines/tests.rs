@@ -38,7 +38,8 @@ fn push(streams: Streams<'static>) -> Push<'static> {
 
 /// Admits `push` with an empty stream cache.
 fn admitted_push(push: &Push<'_>, limits: &Limits) -> AdmittedLines {
-    let (limits, streams) = (Arc::new(limits.clone()), StreamCache::default());
+    let limits = Arc::new(limits.clone());
+    let streams = StreamCache::default();
     admit(
         push,
         AdmissionContext {
@@ -334,7 +335,8 @@ fn rejections_of_the_store_have_lokis_texts() {
 #[test]
 fn rate_limits_refill_and_can_change() {
     let limits = Limits { ingestion_rate_mb: 1.0, ingestion_burst_size_mb: 2.0, ..Limits::default() };
-    let (limiter, mb) = (RateLimiter::default(), 1u64 << 20);
+    let limiter = RateLimiter::default();
+    let mb = 1u64 << 20;
     let take = |limits: &Limits, bytes, after_ns| {
         limiter.try_take(&tenant(), rate_limit(limits), bytes, NOW_NS + after_ns)
     };
@@ -399,7 +401,8 @@ proptest! {
         let pairs = |pairs: &[(String, String)]| -> Vec<MetadataPair<'static>> {
             pairs.iter().map(|(n, v)| (n.clone().into_bytes().into(), v.clone().into_bytes().into())).collect()
         };
-        let (mut own_set, mut shared_set) = (MetadataSet::default(), MetadataSet::default());
+        let mut own_set = MetadataSet::default();
+        let mut shared_set = MetadataSet::default();
         own_set.fill(&pairs(&own));
         shared_set.fill(&pairs(&shared));
         let mut want = BTreeMap::new();

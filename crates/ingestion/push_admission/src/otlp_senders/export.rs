@@ -103,13 +103,16 @@ impl Hasher {
         options: &TranslationOptions,
         received_ns: i64,
     ) -> Option<Export> {
-        let (mut contents, mut probes, mut time_ms) = (Vec::new(), Vec::new(), i64::MAX);
+        let mut contents = Vec::new();
+        let mut probes = Vec::new();
+        let mut time_ms = i64::MAX;
         for (scope, metric) in
             metrics(resource).filter(|(_, metric)| temporality(&metric.data) != Some(DELTA))
         {
             let mut headers = metric.data.headers();
             let Some(first) = headers.next() else { continue };
-            let (hash, is_counter) = (self.metric(scope, metric), counts_from_start(scope, metric));
+            let hash = self.metric(scope, metric);
+            let is_counter = counts_from_start(scope, metric);
             let series = self.series(hash, first);
             contents.push(hash);
             probes.push((series, if is_counter { first.start_ns } else { 0 }));

@@ -15,7 +15,8 @@ fn pair(key: &'static str, value: i64) -> KeyValue<'static> {
 /// An export of the process `pid` with a counter for each of `statuses`.
 fn export(pid: i64, (start_s, time_s): (u64, u64), statuses: &[i64]) -> ResourceMetrics<'static> {
     let point = |status: &i64| {
-        let (start_ns, time_ns) = (start_s * SECOND_NS, time_s * SECOND_NS);
+        let start_ns = start_s * SECOND_NS;
+        let time_ns = time_s * SECOND_NS;
         let header = PointHeader { attributes: vec![pair("status", *status)], start_ns, time_ns, flags: 0 };
         NumberDataPoint { header, value: 5.0, exemplars: Vec::new() }
     };
@@ -32,7 +33,8 @@ fn push(
     resources: Vec<ResourceMetrics<'_>>,
     now_ns: i64,
 ) -> (Vec<i64>, Option<ConflictChange>) {
-    let (tenant, metrics) = (Tenant::single(), MetricsData { resources });
+    let tenant = Tenant::single();
+    let metrics = MetricsData { resources };
     let (exports, zeros) = senders.compare(&tenant, &metrics, &TranslationOptions::default(), now_ns);
     let resources = zeros.stated.resources.iter().chain(&zeros.inferred.resources);
     let headers = resources.flat_map(|resource| resource.scopes[0].metrics[0].data.headers());
@@ -81,15 +83,16 @@ fn the_exports_of_one_batch_are_compared_with_each_other() {
 
 #[test]
 fn the_retry_of_a_failed_push_has_its_zeros() {
-    let (senders, metrics) =
-        (OtlpSenders::default(), MetricsData { resources: vec![export(1, (1, 2), &[200])] });
+    let senders = OtlpSenders::default();
+    let metrics = MetricsData { resources: vec![export(1, (1, 2), &[200])] };
     drop(senders.compare(&Tenant::single(), &metrics, &TranslationOptions::default(), 0));
     assert_eq!(push(&senders, metrics.resources, 0).0, [1]);
 }
 
 #[test]
 fn counters_that_another_program_keeps_get_no_zero() {
-    let (mut of_database, mut of_kernel) = (export(1, (1, 2), &[200]), export(2, (1, 2), &[200]));
+    let mut of_database = export(1, (1, 2), &[200]);
+    let mut of_kernel = export(2, (1, 2), &[200]);
     let name = b"github.com/open-telemetry/opentelemetry-collector-contrib/receiver/postgresqlreceiver";
     of_database.scopes[0].scope = Scope { name: name[..].into(), ..Scope::default() };
     of_kernel.scopes[0].metrics[0].name = b"system.network.io"[..].into();

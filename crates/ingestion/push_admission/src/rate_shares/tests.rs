@@ -11,7 +11,8 @@ fn key() -> RateKey {
 /// The tokens per second that three distributors accept if `offered` tells their demand at each second. Only the first `upgraded` of
 /// them exchange demands.
 fn accepted(upgraded: usize, offered: impl Fn(i64) -> [u64; 3]) -> [u64; 3] {
-    let (nodes, limits) = (<[(RateShares, RateLimiter); 3]>::default(), Limits::default());
+    let nodes = <[(RateShares, RateLimiter); 3]>::default();
+    let limits = Limits::default();
     let mut totals = [0; 3];
     for tenth in 0..10 * SECONDS {
         let now_ns = tenth * SECOND_NS / 10;
@@ -61,7 +62,8 @@ fn a_flood_that_moves_between_nodes_gains_little() {
 
 #[test]
 fn an_idle_distributor_asks_nobody_and_old_answers_do_not_count() {
-    let (shares, limits) = (RateShares::default(), Limits::default());
+    let shares = RateShares::default();
+    let limits = Limits::default();
     let rate = |limits, now_ns| shares.share(key(), limits, LIMIT, 1000, now_ns).per_second;
     assert!(!shares.update(1, 0));
     assert_eq!(rate(&limits, 0), 500.0);

@@ -153,7 +153,9 @@ impl HaTracker {
         }
         if clusters.len() < CLUSTERS_MAX || clusters.contains_key(&key) {
             let predecessor_ns = clusters.get(&key).map_or(now_ns, |accepted| accepted.received_ns);
-            let (name, received_ns, elected_ns) = (replica.to_vec(), now_ns, now_ns);
+            let name = replica.to_vec();
+            let received_ns = now_ns;
+            let elected_ns = now_ns;
             clusters.insert(key, AcceptedReplica { name, received_ns, elected_ns, predecessor_ns });
         }
         true

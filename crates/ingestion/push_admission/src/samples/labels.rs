@@ -86,7 +86,8 @@ impl<'l, 'a> SeriesLabels<'l, 'a> {
     }
 
     fn check_lengths(&self, limits: &Limits) -> Result<(), SampleRejection> {
-        let (name_max, value_max) = (limits.max_label_name_length, limits.max_label_value_length);
+        let name_max = limits.max_label_name_length;
+        let value_max = limits.max_label_value_length;
         for (name, value) in self.0.iter() {
             if name.len() > name_max {
                 let text =
@@ -151,7 +152,8 @@ impl fmt::Display for SeriesLabels<'_, '_> {
             let comma = if out.ends_with('{') { "" } else { ", " };
             let value = value.get(..SHOWN_BYTES_MAX).unwrap_or(value);
             let name = name.get(..SHOWN_BYTES_MAX).unwrap_or(name);
-            let (name, value) = (String::from_utf8_lossy(name), String::from_utf8_lossy(value));
+            let name = String::from_utf8_lossy(name);
+            let value = String::from_utf8_lossy(value);
             out.push_str(&format!("{comma}{name}={}", GoQuoted(&value)));
         }
         let cut = out.floor_char_boundary(SHOWN_BYTES_MAX);

@@ -119,7 +119,8 @@ impl MetricMetadataCache {
             if old.is_some_and(|old| !replaces || *old == metadata) {
                 continue;
             }
-            let (new_bytes, old_bytes) = (metadata.bytes(&name), old.map_or(0, |old| old.bytes(&name)));
+            let new_bytes = metadata.bytes(&name);
+            let old_bytes = old.map_or(0, |old| old.bytes(&name));
             let fits = *bytes - old_bytes + new_bytes <= BYTES_MAX
                 && own.bytes - old_bytes + new_bytes <= TENANT_BYTES_MAX;
             if fits {

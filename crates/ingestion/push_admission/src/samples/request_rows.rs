@@ -95,7 +95,8 @@ mod tests {
         /// The rows are compared with a plain map.
         #[test]
         fn finds_the_first_row_at_a_time(rows in proptest::collection::vec((0u64..3, 0i64..5, 0u64..2), 0..40)) {
-            let (mut request, mut twin) = (RequestRows::default(), HashMap::new());
+            let mut request = RequestRows::default();
+            let mut twin = HashMap::new();
             for (series, ts_ns, body) in rows {
                 let expected = *twin.entry((series, ts_ns)).or_insert(body) == body;
                 prop_assert_eq!(request.add(series, ts_ns, body), expected);

@@ -27,7 +27,8 @@ pub(super) enum TimeProblem {
 impl AcceptedTimes {
     /// Times that `limits` accept at `now_ns`.
     pub(super) fn new(limits: &Limits, now_ns: i64) -> Self {
-        let (future_ns, past_ns) = (limits.creation_grace_period.0, limits.past_grace_period.0);
+        let future_ns = limits.creation_grace_period.0;
+        let past_ns = limits.past_grace_period.0;
         let min_ns = if past_ns > 0 { now_ns.saturating_sub(past_ns) } else { i64::MIN };
         // Exclude `i64::MIN` and `i64::MAX`, because out-of-range timestamps saturate to these values.
         Self { min_ns: min_ns.max(i64::MIN + 1), max_ns: now_ns.saturating_add(future_ns).min(i64::MAX - 1) }

@@ -99,7 +99,8 @@ mod tests {
 
     #[test]
     fn old_requests_of_other_clusters_make_room() {
-        let (requests, tenant) = (StandbyRequests::default(), Tenant::single());
+        let requests = StandbyRequests::default();
+        let tenant = Tenant::single();
         let replica = |cluster: &str| RequestReplica {
             cluster: cluster.into(),
             name: b"r".to_vec(),

@@ -284,7 +284,8 @@ fn histograms_of_many_buckets_become_coarser() {
 
 #[test]
 fn the_size_of_a_request_is_bounded() {
-    let (tenant, limits) = (Tenant::single(), Limits::default());
+    let tenant = Tenant::single();
+    let limits = Limits::default();
     let mut admission = SampleAdmission::new(&tenant, &limits, NOW_NS, 1000);
     let value = "v".repeat(500);
     let series = floats(&[UP, (b"a", value.as_bytes())], &[(NOW_MS, 1.0)]);
@@ -295,7 +296,8 @@ fn the_size_of_a_request_is_bounded() {
 
 #[test]
 fn the_newest_metadata_of_a_metric_counts() {
-    let (tenant, limits) = (Tenant::single(), Limits { max_metadata_length: 4, ..Limits::default() });
+    let tenant = Tenant::single();
+    let limits = Limits { max_metadata_length: 4, ..Limits::default() };
     let mut admission = SampleAdmission::new(&tenant, &limits, NOW_NS, 1000);
     let family = |name: &'static str, help: &'static str| MetricMetadata {
         name: name.as_bytes(),

@@ -3,7 +3,8 @@ use base::unit::SECOND_NS;
 
 #[test]
 fn rates_over_the_last_minute() {
-    let (usage, tenant) = (SampleUsage::default(), Tenant::single());
+    let usage = SampleUsage::default();
+    let tenant = Tenant::single();
     usage.add(&tenant, 600, 30 * SECOND_NS);
     assert_eq!(usage.rate(&tenant, 30 * SECOND_NS), 10.0);
     usage.add(&tenant, 300, 90 * SECOND_NS);

@@ -55,7 +55,8 @@ pub fn decode(
     push: &Push,
     lease: &mut BodyLease,
 ) -> Result<DecodedSamples, PushError> {
-    let (config, state) = (&context.config().distributor, context.admission());
+    let config = &context.config().distributor;
+    let state = context.admission();
     let batch_bytes_max = BATCH_BYTES_MAX.min(lease.decompressed_bytes_max()) as usize;
     let is_repaired = |labels: LabelsRef<'_>| push.intake.repairs_series(&push.tenant, labels, &push.limits);
     let new_admission = || {

@@ -116,8 +116,8 @@ async fn remove_older(
     let zeros_ns: HashMap<u64, i64> =
         counters().filter_map(|stream| Some((stream.fingerprint(), stream.rows().next()?.ts_ns))).collect();
     let Some(last_ns) = zeros_ns.values().max() else { return Ok(()) };
-    let (range, memory) =
-        (TimeRange::new(since_ns, last_ns.saturating_add(1)), context.parts().query_memory.clone());
+    let range = TimeRange::new(since_ns, last_ns.saturating_add(1));
+    let memory = context.parts().query_memory.clone();
     let selection = Selection {
         matchers: Matcher::covering(counters().map(|stream| stream.labels))?,
         ..Selection::new(zeros.tenant().clone(), Signal::Sample, range, memory)

@@ -40,7 +40,8 @@ async fn compare(context: &PushContext, batch: &Batch) -> Result<Option<(u64, St
         ..Selection::new(batch.tenant().clone(), Signal::Sample, range, context.parts().query_memory.clone())
     };
     let mut runs = context.parts().stored_samples.select(selection);
-    let (mut count, mut example) = (0, None);
+    let mut count = 0;
+    let mut example = None;
     while let Some(run) = runs.try_next().await? {
         for row in run.rows.into_plain().rows() {
             let key = (run.stream.fingerprint, row.ts_ns);

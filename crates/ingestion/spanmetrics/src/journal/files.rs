@@ -92,8 +92,8 @@ type Samples = HashMap<Labels, BTreeMap<i64, f64>>;
 
 /// Reads all files in `directory`, and removes those that are of no use.
 pub fn recover(directory: &Path, now_ns: i64) -> Recovery {
-    let (mut recovered, mut tenants) =
-        (Recovery::default(), BTreeMap::<Tenant, (Samples, Vec<PathBuf>)>::new());
+    let mut recovered = Recovery::default();
+    let mut tenants = BTreeMap::<Tenant, (Samples, Vec<PathBuf>)>::new();
     for path in fs::read_dir(directory).into_iter().flatten().flatten().map(|entry| entry.path()) {
         let bytes = fs::read(&path).unwrap_or_default();
         let Some(content) = Content::decode(&bytes) else {

@@ -62,7 +62,8 @@ fn nodes(count: usize, store: &MemoryStore, is_cut_off: bool) -> Vec<Arc<SpanMet
             metrics_generator_processor_service_graphs_dimensions: vec!["zone".to_owned()],
             ..Limits::default()
         };
-        let (append, name) = (Arc::new(store.clone()), Some(Arc::from(at.to_string())));
+        let append = Arc::new(store.clone());
+        let name = Some(Arc::from(at.to_string()));
         let metrics = SpanMetrics::new(append, limits.fixed(), Clock::manual(0), Registry::default(), name);
         let places = PlacesOf { nodes: nodes.clone(), is_first: at == 0, is_cut_off };
         nodes.0.lock().push(Arc::new(metrics.with_meeting_places(Arc::new(places))));
@@ -85,7 +86,8 @@ fn sent(service: &str, kind: u8, id: u8, parent: u8) -> Batch {
     };
     let mut origin = Origin::default();
     origin.resource.attributes = vec![("service.name".to_owned(), text(service))];
-    let (metadata, mut body) = (span.metadata(), Vec::new());
+    let metadata = span.metadata();
+    let mut body = Vec::new();
     span.encode_body(&mut body);
     let mut batch = BatchBuilder::new(Tenant::single(), Signal::Span, 0);
     batch.add_row(RowRef { ts_ns: 0, body: &body, metadata: metadata.as_ref() });
@@ -158,7 +160,8 @@ async fn damaged_messages_are_refused() {
 fn a_moving_span_keeps_its_weight_and_its_access_labels() {
     use crate::graph::{Side, WaitingSpan};
     for (weight, access) in [(1.0, vec![]), (2.5, vec![]), (0.0, vec![("namespace", "shop")])] {
-        let (dimensions, access) = (vec!["eu".to_owned()], model::Labels::from_pairs(access));
+        let dimensions = vec!["eu".to_owned()];
+        let access = model::Labels::from_pairs(access);
         let side = Side {
             service: "shop".into(),
             seconds: 0.5,

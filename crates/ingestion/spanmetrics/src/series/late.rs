@@ -198,7 +198,8 @@ impl Group {
         }
         self.close_sample();
         (self.timeline.open_ns, self.began_ns) = (Some(sample_ns), self.began_ns.min(sample_ns));
-        let (known, series) = (self.timeline.waiting.len(), self.series_count() as usize);
+        let known = self.timeline.waiting.len();
+        let series = self.series_count() as usize;
         self.timeline.waiting.entry(sample_ns).or_insert_with(|| vec![0.0; series]);
         (self.timeline.waiting.len() - known) * self.entry_bytes()
     }
@@ -232,12 +233,14 @@ impl Group {
     /// Writes the waiting increases for which there is a lane, and ends idle lanes.
     fn write_late(&mut self, pass: &mut Pass<'_>) {
         self.close_sample();
-        let (mut timeline, series) = (take(&mut self.timeline), self.series_count() as usize);
+        let mut timeline = take(&mut self.timeline);
+        let series = self.series_count() as usize;
         let earliest_ns = timeline.waiting.keys().next().copied();
         let needs_lane =
             earliest_ns.is_some() && timeline.lanes.iter().all(|lane| lane.last_ns >= earliest_ns);
         if needs_lane && pass.grants_lane(&timeline, series) {
-            let (name, values) = (pass.lane_name.clone(), vec![0.0; series]);
+            let name = pass.lane_name.clone();
+            let values = vec![0.0; series];
             timeline.lanes.push(Lane { name, last_ns: None, values, used_ns: pass.now_ns });
             timeline.lane_made_ns = pass.now_ns;
         }

@@ -29,7 +29,8 @@ fn one_span(tenant: &str) -> Batch {
 
 #[tokio::test]
 async fn metrics_are_stored_when_they_are_due() {
-    let (store, clock) = (MemoryStore::new(), Clock::manual(100 * SECOND_NS));
+    let store = MemoryStore::new();
+    let clock = Clock::manual(100 * SECOND_NS);
     let limits: TenantLimits = Arc::new(|tenant: &Tenant| {
         let processors =
             if tenant.as_str() == "off" { Vec::new() } else { vec!["span-metrics-count".to_owned()] };
@@ -59,7 +60,8 @@ async fn spans_that_are_too_old_are_left_out_and_reported() {
     for (age_s, slack_s, is_counted) in
         [(120, 120, true), (86_400, 120, true), (86_401, 120, false), (99_000, 0, true)]
     {
-        let (store, clock) = (MemoryStore::new(), Clock::manual(age_s * SECOND_NS));
+        let store = MemoryStore::new();
+        let clock = Clock::manual(age_s * SECOND_NS);
         let slack = base::unit::Period::seconds(slack_s);
         let limits = Limits { metrics_generator_ingestion_time_range_slack: slack, ..Limits::default() };
         let metrics =
@@ -75,7 +77,9 @@ async fn spans_that_are_too_old_are_left_out_and_reported() {
 
 #[tokio::test]
 async fn deleted_series_and_removed_tenants_are_not_written_again() {
-    let (store, clock, tenant) = (MemoryStore::new(), Clock::manual(SECOND_NS), Tenant::new("a").unwrap());
+    let store = MemoryStore::new();
+    let clock = Clock::manual(SECOND_NS);
+    let tenant = Tenant::new("a").unwrap();
     let processors = vec!["span-metrics-count".to_owned()];
     let limits = Limits { metrics_generator_processors: processors, ..Limits::default() }.fixed();
     let metrics = SpanMetrics::new(Arc::new(store.clone()), limits, clock.clone(), Registry::default(), None);

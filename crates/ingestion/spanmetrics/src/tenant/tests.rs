@@ -44,7 +44,8 @@ fn batch(service: &str, spans: &[Span]) -> Batch {
         attributes(&[("cloud.region", "eu"), ("service.name", service), ("service.namespace", "prod")]);
     let mut batch = BatchBuilder::new(Tenant::single(), Signal::Span, 0);
     for span in spans {
-        let (metadata, mut body) = (span.metadata(), Vec::new());
+        let metadata = span.metadata();
+        let mut body = Vec::new();
         span.encode_body(&mut body);
         batch.add_row(RowRef { ts_ns: span.start_ns, body: &body, metadata: metadata.as_ref() });
     }
@@ -158,7 +159,8 @@ fn requests(batches: &[(&str, Span)]) -> BTreeMap<String, f64> {
 
 #[test]
 fn requests_are_found_in_pairs_of_spans() {
-    let (client, server) = (("front", span(1, 9, CLIENT, &[])), ("back", span(2, 1, SERVER, &[])));
+    let client = ("front", span(1, 9, CLIENT, &[]));
+    let server = ("back", span(2, 1, SERVER, &[]));
     let pair = BTreeMap::from([("client=front,server=back".to_owned(), 1.0)]);
     assert_eq!(requests(&[client.clone(), server.clone()]), pair);
     assert_eq!(requests(&[server.clone(), client.clone()]), pair, "in any order");
@@ -169,8 +171,8 @@ fn requests_are_found_in_pairs_of_spans() {
 #[test]
 fn sides_may_have_one_id() {
     // As Zipkin's clients send them: the server has the id and the parent of the client.
-    let (page, client) =
-        (("shop", span(1, 0, SERVER, &[])), ("shop", span(2, 1, CLIENT, &[("peer.service", "stock")])));
+    let page = ("shop", span(1, 0, SERVER, &[]));
+    let client = ("shop", span(2, 1, CLIENT, &[("peer.service", "stock")]));
     let server = ("stock", span(2, 1, SERVER, &[]));
     let orders = [
         [page.clone(), client.clone(), server.clone()],
@@ -203,7 +205,8 @@ fn a_shared_span_without_a_parent_waits_for_its_client() {
     assert!(requests(&[("stock", span(2, 1, SERVER, &[("peer.service", "shop")]))]).is_empty());
 
     // Both spans reach one node, one after the other, and meet on another node.
-    let (mut here, mut there) = (metrics(Limits::default()), metrics(Limits::default()));
+    let mut here = metrics(Limits::default());
+    let mut there = metrics(Limits::default());
     for (service, span) in [server, ("shop", span(2, 1, CLIENT, &[]))] {
         here.observe(&batch(service, &[span]), 0);
         let moving = here.take_moving(|_| true).into_iter();
@@ -242,7 +245,8 @@ fn a_parent_may_ask_several_servers() {
 #[test]
 fn the_service_of_a_parent_asks_where_no_client_sends_a_span() {
     for kind in [INTERNAL, SERVER] {
-        let (parent, child) = (("gate", span(1, 9, kind, &[])), ("orders", span(2, 1, SERVER, &[])));
+        let parent = ("gate", span(1, 9, kind, &[]));
+        let child = ("orders", span(2, 1, SERVER, &[]));
         let expected = BTreeMap::from([("client=gate,server=orders".to_owned(), 1.0)]);
         assert_eq!(requests(&[parent.clone(), child.clone()]), expected);
         assert_eq!(requests(&[child, parent.clone()]), expected, "in any order");
@@ -281,8 +285,8 @@ fn some_requests_need_no_pair() {
 
 #[test]
 fn a_message_may_have_several_receivers() {
-    let (sent, received) =
-        (("shop", span(1, 9, PRODUCER, &[("peer.service", "kafka")])), span(2, 1, CONSUMER, &[]));
+    let sent = ("shop", span(1, 9, PRODUCER, &[("peer.service", "kafka")]));
+    let received = span(2, 1, CONSUMER, &[]);
     let all = [("mail", received.clone()), sent, ("stock", received)];
     let labels = |server: &str| format!("client=shop,connection_type=messaging_system,server={server}");
     assert_eq!(requests(&all), BTreeMap::from([(labels("mail"), 1.0), (labels("stock"), 1.0)]));
@@ -360,10 +364,12 @@ fn a_sampled_span_counts_for_those_that_were_dropped() {
     let total = |limits: &Limits, metric: &str| {
         let mut metrics = metrics(limits.clone());
         metrics.slos = Some(Arc::new([("shop".to_owned(), [None].into())].into_iter().collect()));
-        let (mut client, mut server) = (span(1, 9, CLIENT, &[]), span(2, 1, SERVER, &[]));
+        let mut client = span(1, 9, CLIENT, &[]);
+        let mut server = span(2, 1, SERVER, &[]);
         client.details.trace_state = "ot=th:8".to_owned();
         server.details.trace_state = "ot=th:c".to_owned();
-        let (mut failed, mut fetched) = (span(3, 0, SERVER, &[("ratio", "0.5")]), span(4, 0, SERVER, &[]));
+        let mut failed = span(3, 0, SERVER, &[("ratio", "0.5")]);
+        let mut fetched = span(4, 0, SERVER, &[]);
         failed.status = 2;
         fetched.details.trace_state = "trefoil=unsampled".to_owned();
         metrics.observe(&batch("web", &[client]), 0);
@@ -416,7 +422,8 @@ fn filter_policies_choose_the_spans_that_count() {
         attributes: vec![("x.y".into(), value)],
         ..span(1, 0, kind, &[])
     });
-    let (servers, errors) = (|| text("kind", "SPAN_KIND_SERVER"), || regex("status", "ERROR"));
+    let servers = || text("kind", "SPAN_KIND_SERVER");
+    let errors = || regex("status", "ERROR");
     for (policies, expected) in [
         (vec![include(strict("span.x.y", FilterValue::Int(200)))], "a"),
         (vec![include(text("span.x.y", "200"))], "b"),

@@ -33,7 +33,8 @@ proptest! {
         result in labels(),
         count_max in 0..4_usize,
     ) {
-        let (mut values, all) = (summarize(&streams), [streams, more.clone()].concat());
+        let mut values = summarize(&streams);
+        let all = [streams, more.clone()].concat();
         values.merge(&summarize(&more));
         prop_assert_eq!(&values, &summarize(&all));
         let mut feed = Feed::series(Some([Tenant::single()].into()), values);

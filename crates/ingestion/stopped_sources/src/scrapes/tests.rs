@@ -56,7 +56,8 @@ fn a_target_is_missing_from_its_deadline_until_any_node_stores_a_scrape() {
 
 #[test]
 fn a_failed_write_does_not_renew_a_record_and_a_node_keeps_the_targets_that_it_tries() {
-    let (own, targets) = (&mut node(), targets("a", &["1"]));
+    let own = &mut node();
+    let targets = targets("a", &["1"]);
     for second in [0, 15, 30, 600] {
         own.note(&"x".into(), &targets, second * S..(second + 35) * S, false);
         own.end_removed("x", 0, second * S);
@@ -69,7 +70,8 @@ fn a_failed_write_does_not_renew_a_record_and_a_node_keeps_the_targets_that_it_t
 
 #[test]
 fn a_target_that_was_removed_during_a_restart_ends_after_its_first_turn() {
-    let (restarted, reader) = (&mut node(), &mut node());
+    let restarted = &mut node();
+    let reader = &mut node();
     scrape("x", &targets("a", &["1"]), 0, restarted);
     scrape("x", &targets("a", &["1"]), 0, reader);
     for (second, expected) in [(150, "x:1"), (200, "")] {
@@ -81,7 +83,8 @@ fn a_target_that_was_removed_during_a_restart_ends_after_its_first_turn() {
 
 #[test]
 fn forgetting_a_node_ends_only_the_targets_that_no_other_has_taken_over() {
-    let (told, reader) = (&mut node(), &mut node());
+    let told = &mut node();
+    let reader = &mut node();
     scrape("x", &targets("a", &["1", "2"]), 0, told);
     scrape("x", &targets("a", &["1", "2"]), 0, reader);
     scrape("y", &targets("a", &["2"]), 30, reader);
@@ -104,7 +107,8 @@ fn targets_end_with_their_member_if_other_nodes_have_their_job() {
 
 #[test]
 fn stored_records_keep_their_meaning_and_federated_ones_have_none() {
-    let (writer, reader) = (&mut node(), &mut node());
+    let writer = &mut node();
+    let reader = &mut node();
     writer.note(&"x".into(), &targets("a", &["1"]), 0..35 * S, true);
     let (labels, value) = writer.unsaved.take().unwrap().pop_first().unwrap();
     let id = format!("{:016x}", model::stream::fingerprint(b"a\x001"));

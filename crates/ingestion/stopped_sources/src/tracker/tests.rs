@@ -81,7 +81,8 @@ fn a_stop_lasts_until_its_node_is_active_again_even_without_the_source() {
 #[test]
 fn a_new_node_learns_of_an_orphan_until_it_is_dismissed_or_expires() {
     for is_dismissed in [false, true] {
-        let (old, new) = (&mut Tracker::new("old".into()), &mut Tracker::new("new".into()));
+        let old = &mut Tracker::new("old".into());
+        let new = &mut Tracker::new("new".into());
         step(old, 5, &[peer("a", Down, &[distributor()])]);
         assert_eq!(step(new, 900, &[as_peer(old)]), "a 5..");
         if is_dismissed {
@@ -97,7 +98,8 @@ fn a_new_node_learns_of_an_orphan_until_it_is_dismissed_or_expires() {
 
 #[test]
 fn a_failure_reaches_the_peers_and_keeps_its_start_through_a_relapse_and_a_crash() {
-    let (own, other) = (&mut Tracker::new("own".into()), &mut Tracker::new("other".into()));
+    let own = &mut Tracker::new("own".into());
+    let other = &mut Tracker::new("other".into());
     let mut report = |second: i64, failure| {
         own.update(
             Some(vec![Report { source: job("j", &["1"]), failure }]),

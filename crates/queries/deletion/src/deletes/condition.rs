@@ -135,7 +135,8 @@ impl RowDeletion {
             Condition::Lines(..) => return None,
             Condition::Spans(filter) => filter.whole_streams()?.to_vec(),
         };
-        let (tenant, values) = (self.tenant.clone(), self.values.clone());
+        let tenant = self.tenant.clone();
+        let values = self.values.clone();
         Some(Self { id: DeletionId::unique(), tenant, matchers, condition: Condition::None, values, ..*self })
     }
 
@@ -241,7 +242,8 @@ impl Deletion for RowDeletion {
         match &self.condition {
             Condition::None => self.without(rows, |_, _| true),
             Condition::Lines(pipeline, _) => {
-                let (pipeline, mut scratch) = (pipeline.for_stream(&labels.to_owned()), Scratch::default());
+                let pipeline = pipeline.for_stream(&labels.to_owned());
+                let mut scratch = Scratch::default();
                 // The deletion takes exactly the lines that the query would show, including lines with `__error__`.
                 self.without(rows, |_, row| pipeline.line(&mut scratch, *row).is_some())
             }

@@ -70,7 +70,8 @@ impl VisibleRows {
             return Ok(self.store.select_remaining(selection, deletions.into()));
         }
         // A rewrite needs complete rows, and how many of them pass the filters afterwards is not known.
-        let (projection, pool) = (selection.projection, self.pool.clone());
+        let projection = selection.projection;
+        let pool = self.pool.clone();
         let mut complete = selection.complete();
         let late_filter = LateFilter::take_from(&mut complete);
         deletions.extend(rewrites);
@@ -79,7 +80,8 @@ impl VisibleRows {
             return Ok(runs);
         }
         let finished = runs.try_filter_map(move |run| {
-            let (pool, filter) = (pool.clone(), late_filter.clone().filter(|filter| filter.concerns(&run)));
+            let pool = pool.clone();
+            let filter = late_filter.clone().filter(|filter| filter.concerns(&run));
             async move {
                 match filter {
                     None if projection == Projection::ALL => Ok(Some(run)),

@@ -74,7 +74,8 @@ pub fn query_memory_bytes(query: &str) -> Result<u64> {
 fn strings(query: &str) -> impl Iterator<Item = String> {
     let starts = query.match_indices(['"', '\'', '`']).filter(|(at, _)| !query[..*at].ends_with('\\'));
     starts.map(|(at, quote)| {
-        let (rest, mut is_escaped) = (&query[at + 1..], false);
+        let rest = &query[at + 1..];
+        let mut is_escaped = false;
         let end = rest.bytes().position(|byte| {
             let is_end = !is_escaped && quote.as_bytes() == [byte];
             is_escaped = !is_escaped && byte == b'\\' && quote != "`";

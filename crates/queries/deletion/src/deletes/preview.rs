@@ -50,11 +50,14 @@ impl DryRun {
     ) -> BoxFuture<'a, Result<Vec<MatchingRows>>> {
         Box::pin(async move {
             let deadline = Instant::now() + TIMEOUT;
-            let (mut earlier, mut counts) = (Vec::<(Signal, Arc<dyn Deletion>)>::new(), Vec::new());
+            let mut earlier = Vec::<(Signal, Arc<dyn Deletion>)>::new();
+            let mut counts = Vec::new();
             // All compiled queries stay in memory until the end, as they would for a real request.
             let mut lease = self.budget.lease(0)?;
             for &(signal, query) in queries {
-                let (tenant, query, range) = (self.tenant.clone(), query.to_owned(), self.range);
+                let tenant = self.tenant.clone();
+                let query = query.to_owned();
+                let range = self.range;
                 let compile = move || -> Result<_> {
                     let bytes = query_memory_bytes(&query)?;
                     let deletion = RowDeletion::new(signal, &tenant, &query, range)?;
@@ -66,7 +69,8 @@ impl DryRun {
                 let of_signal = of_signal.map(|(_, deletion)| deletion.clone()).collect();
                 let search =
                     Arc::new(Search { deletion: Arc::new(deletion), prefilters, earlier: of_signal });
-                let (store, mut found) = (store_of(signal), MatchingRows::default());
+                let store = store_of(signal);
+                let mut found = MatchingRows::default();
                 let counted =
                     tokio::time::timeout_at(deadline, self.search(&*store, signal, &search, &mut found))
                         .await;
@@ -86,7 +90,8 @@ impl DryRun {
         search: &Arc<Search>,
         found: &mut MatchingRows,
     ) -> Result<bool> {
-        let (mut read_bytes, mut streams) = (0, HashSet::new());
+        let mut read_bytes = 0;
+        let mut streams = HashSet::new();
         let mut lease = self.budget.lease(0)?;
         for at in 0..search.prefilters.len() {
             let DeletionPrefilter { mut matchers, predicates } = search.prefilters[at].clone();
@@ -98,7 +103,8 @@ impl DryRun {
                     return Ok(false);
                 }
                 read_bytes += run.rows.held_bytes();
-                let (fingerprint, search) = (run.stream.fingerprint, search.clone());
+                let fingerprint = run.stream.fingerprint;
+                let search = search.clone();
                 let rows = self.pool.run(move || search.count(run, at)).await?;
                 found.rows += rows;
                 if rows > 0 && streams.insert(fingerprint) {

@@ -634,7 +634,8 @@ impl DeleteRequests {
         let edit = &edit;
         let attempt = |turn: Turn<'a>| async move {
             let known = if turn.is_repeated() { self.read(tenant).await? } else { self.of_tenant(tenant)? };
-            let (version, mut requests) = (known.version, known.requests.to_vec());
+            let version = known.version;
+            let mut requests = known.requests.to_vec();
             let result = edit(&mut requests)?;
             let now_ns = self.clock.confirmed_ns();
             let expired = requests.extract_if(.., |parsed| parsed.request.is_expired(now_ns)).count();
@@ -676,7 +677,8 @@ impl DeleteRequests {
         origin: Origin,
     ) -> Result<Vec<ParsedRequest>> {
         let known = self.of_tenant(tenant).unwrap_or_default().requests;
-        let (quotas, owner) = (self.quotas.clone(), tenant.clone());
+        let quotas = self.quotas.clone();
+        let owner = tenant.clone();
         let parse_all = move || {
             let known: HashMap<_, _> =
                 known.iter().map(|parsed| (parsed.request.condition(), parsed)).collect();
@@ -722,7 +724,8 @@ pub fn with_forgotten(earlier: &[u8], newer: &[u8]) -> Result<Vec<u8>> {
         serde_json::from_slice::<Vec<DeleteRequest>>(content)
             .map_err(|error| Error::corrupt("delete requests cannot be read").with_source(error))
     };
-    let (mut requests, newer) = (read(earlier)?, read(newer)?);
+    let mut requests = read(earlier)?;
+    let newer = read(newer)?;
     requests.retain(|earlier| {
         earlier.finished_ns.is_some() && !newer.iter().any(|request| request.is_same(earlier))
     });

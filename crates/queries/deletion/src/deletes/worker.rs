@@ -88,7 +88,8 @@ async fn delete_due(requests: &DeleteRequests, stores: &PerSignal<Arc<dyn Operat
         if [request.signal, Signal::Line].iter().any(|signal| stores[*signal].ready().is_err()) {
             continue;
         }
-        let (id, signal) = (&request.id, request.signal.name());
+        let id = &request.id;
+        let signal = request.signal.name();
         let finished = async {
             // The rows are deleted even if rewriting the alert logs fails: one lost block must not keep the values in all other
             // blocks.

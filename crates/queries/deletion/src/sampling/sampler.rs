@@ -215,7 +215,8 @@ impl Sampler {
             tracing::warn!(%tenant, "too many traces of a window must be kept, so the whole window is kept");
             return Ok(());
         }
-        let (share, weights) = (limits.trace_sampling_share.clamp(0.0, 1.0), limits.span_weights());
+        let share = limits.trace_sampling_share.clamp(0.0, 1.0);
+        let weights = limits.span_weights();
         let deletion = TraceDeletion { tenant: tenant.clone(), range, kept, share, weights };
         let spans = self.parts.operate.delete(Arc::new(deletion)).await?;
         tracing::info!(%tenant, spans, until = %model::time::rfc3339(range.end_ns), "sampled traces");
@@ -294,7 +295,8 @@ impl Deletion for TraceDeletion {
     }
 
     fn remaining(&self, labels: LabelsRef<'_>, rows: &RowColumns) -> Option<RowColumns> {
-        let (mut remaining, mut is_changed) = (RowColumnsBuilder::default(), false);
+        let mut remaining = RowColumnsBuilder::default();
+        let mut is_changed = false;
         for row in rows.rows() {
             let Some(id) = trace_id_of(row.body).filter(|_| self.range.contains(row.ts_ns)) else {
                 remaining.push(row);
@@ -318,7 +320,8 @@ impl TraceDeletion {
         let is_settled =
             [SAMPLED_ENTRY, UNSAMPLED_ENTRY].iter().any(|entry| has_entry(head.trace_state, entry));
         let draw = self.kept.draw(&head.trace_id, self.share).filter(|_| !is_settled)?;
-        let (mut span, mut body) = (Span::decode_body(row.ts_ns, row.body)?, Vec::new());
+        let mut span = Span::decode_body(row.ts_ns, row.body)?;
+        let mut body = Vec::new();
         let mut state = SamplingState::read(head.trace_state);
         // A threshold in the trace state takes precedence over a probability in an attribute, so a new threshold has to include
         // that probability.

@@ -11,7 +11,8 @@ fn series_are_masked_as_if_each_were_the_first() {
     let masker = Masker::new(hidden.0, &PseudonymKey::default(), &Tenant::single(), Signal::Sample);
     let mut changed = 0;
     for at in 0..1500 {
-        let (host, pod) = (format!("node-{}", at % 7), format!("pod-{at}"));
+        let host = format!("node-{}", at % 7);
+        let pod = format!("pod-{at}");
         let owner = if at % 5 == 0 { format!("user{}@example.com", at % 3) } else { "nobody".to_owned() };
         let host_label = if at % 2 == 0 { "host" } else { "node" };
         let labels = Labels::from_pairs([

@@ -149,7 +149,8 @@ impl Masker {
         let is_hidden = hides_field(&self.rules, name.as_bytes());
         let remembered = [None; REMEMBERED_VALUES];
         let mut values = AttributeMasker { masker: self, name, is_hidden, texts: Vec::new(), remembered };
-        let (count, mut columns) = (rows.iter().map(Range::len).sum(), Vec::<(TextType, Vec<_>)>::new());
+        let count = rows.iter().map(Range::len).sum();
+        let mut columns = Vec::<(TextType, Vec<_>)>::new();
         for (at, row) in each_row(rows).enumerate() {
             let Some((text_type, place)) = stored.get(row, name).and_then(|value| values.mask(value)) else {
                 continue;
@@ -175,7 +176,9 @@ impl Masker {
         mut sets: Vec<u32>,
         lease: &mut Lease,
     ) -> Result<AttributeColumns> {
-        let (mut bytes, mut places, mut known) = (Vec::new(), Vec::new(), HashMap::new());
+        let mut bytes = Vec::new();
+        let mut places = Vec::new();
+        let mut known = HashMap::new();
         for row in each_row(rows) {
             let (Some(set), attributes) = (sets.get_mut(row), stored.all(row)) else { continue };
             if let Some(number) = known.get(&attributes) {

@@ -80,7 +80,8 @@ impl StreamMatchers {
 /// `None` if the selection cannot be narrowed in this way, for example because the attribute is also stored
 /// with another type.
 async fn translate(view: &MaskedStore, candidates: StreamQuery, matcher: Matcher) -> Result<Option<Matcher>> {
-    let (masker, budget) = (view.masker(&candidates), candidates.budget.clone());
+    let masker = view.masker(&candidates);
+    let budget = candidates.budget.clone();
     let typed = masker.typed_labels(&matcher.name);
     if !typed.is_empty()
         && view.store.label_names(candidates.clone()).await?.iter().any(|name| typed.contains(name))

@@ -32,7 +32,9 @@ pub struct ReadPlan {
 
 impl ReadPlan {
     pub fn new(masker: Masker, matchers: StreamMatchers, wanted: Selection) -> Self {
-        let (mut pushed, mut prefilters, mut predicates) = (Vec::new(), Vec::new(), Vec::new());
+        let mut pushed = Vec::new();
+        let mut prefilters = Vec::new();
+        let mut predicates = Vec::new();
         for predicate in &wanted.predicates {
             match stored_predicate(&masker, predicate) {
                 Some(stored) => pushed.push(stored),
@@ -103,7 +105,8 @@ fn stored_predicate(masker: &Masker, predicate: &Predicate) -> Option<Predicate>
             {
                 return None;
             }
-            let (masker, test) = (masker.clone(), matcher.clone());
+            let masker = masker.clone();
+            let test = matcher.clone();
             Some(Predicate::Metadata(Matcher::hint(&matcher.name, move |values, results| {
                 for (result, value) in results.iter_mut().zip(values) {
                     *result = test.matches(&masker.visible_value(LabelScope::Row, &test.name, value));

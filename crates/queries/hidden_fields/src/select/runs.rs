@@ -68,7 +68,8 @@ fn label_bytes(run: &Run) -> u64 {
 /// an error.
 fn groups(runs: RunStream, bytes_max: u64) -> impl stream::Stream<Item = Vec<Result<Run>>> + Send {
     stream::unfold(runs.fuse(), move |mut runs| async move {
-        let (mut group, mut bytes) = (vec![runs.next().await?], 0);
+        let mut group = vec![runs.next().await?];
+        let mut bytes = 0;
         while let Some(Ok(last)) = group.last() {
             bytes += last.rows.held_bytes() + label_bytes(last);
             // The three `Some`s mean that the group has room, that the next poll is ready, and that the
@@ -115,7 +116,8 @@ impl ReadPlan {
 
     /// Passes on the statistics of the store that engines need and that no hidden value influences.
     pub(super) fn share_statistics(&self) {
-        let (stored, wanted) = (&self.stored.stats, &self.wanted.stats);
+        let stored = &self.stored.stats;
+        let wanted = &self.wanted.stats;
         stored.sparse.get().into_iter().for_each(|time| wanted.sparse.add(time));
         stored.legacy_sparse.get().into_iter().for_each(|time| wanted.legacy_sparse.add(time));
         if !self
@@ -177,8 +179,11 @@ impl ReadPlan {
         }
         let only_filters = self.only_filters_lines();
         let mut copy: Option<RowColumnsBuilder> = None;
-        let (mut scanned_rows, mut scanned_bytes, mut leased_bytes) = (0, 0, 0);
-        let (mut stored_metadata, mut metadata) = (LabelsRef::EMPTY, None);
+        let mut scanned_rows = 0;
+        let mut scanned_bytes = 0;
+        let mut leased_bytes = 0;
+        let mut stored_metadata = LabelsRef::EMPTY;
+        let mut metadata = None;
         for (at, stored) in rows.rows().enumerate() {
             check_cancelled()?;
             // Consecutive rows with the same metadata reuse the masked result.
@@ -245,7 +250,8 @@ impl ReadPlan {
             return Err(Error::bug("reduced rows have an unknown form"));
         };
         if self.stored.projection.body {
-            let (sets, set_ends) = (&metadata[..], &metadata_ends[..]);
+            let sets = &metadata[..];
+            let set_ends = &metadata_ends[..];
             // Returns the field that the line at index `at` was taken from, according to its metadata.
             let field_at = |at: usize| {
                 let Some(end) = set_ends.get(at) else { return "" };
@@ -307,8 +313,10 @@ fn mask_column<'f>(
     field_at: impl Fn(usize) -> &'f str,
     mask: impl Fn(&str, &[u8]) -> Result<Option<Vec<u8>>>,
 ) -> Result<()> {
-    let (mut copy, mut start) = (None::<Vec<u8>>, 0);
-    let (mut last, mut masked) = (("", &bytes[..0]), None);
+    let mut copy = None::<Vec<u8>>;
+    let mut start = 0;
+    let mut last = ("", &bytes[..0]);
+    let mut masked = None;
     for (at, end) in ends.iter_mut().enumerate() {
         let place = std::mem::replace(&mut start, *end as usize)..*end as usize;
         let stored = &bytes[place.clone()];

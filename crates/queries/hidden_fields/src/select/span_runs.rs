@@ -124,7 +124,8 @@ impl SpanMasking {
         let attribute_count =
             attributes.as_ref().map_or(USUAL_TEXTS, Vec::len) + usize::from(fields.attribute_names);
         let of_columns = |shared: &SharedColumns| {
-            let (SpanColumns { forms, details, .. }, rows) = (&*shared.columns, shared.row_count());
+            let SpanColumns { forms, details, .. } = &*shared.columns;
+            let rows = shared.row_count();
             let detail_count =
                 if fields.details || fields.trace_states { details.values.len().min(rows) } else { 0 };
             forms.values.len().min(rows) + USUAL_TEXTS * detail_count + attribute_count * rows
@@ -145,7 +146,8 @@ impl SpanMasking {
                 lease,
             )?));
         }
-        let (mut masked, mut span_count) = (Vec::with_capacity(group.runs.len()), 0);
+        let mut masked = Vec::with_capacity(group.runs.len());
+        let mut span_count = 0;
         for (mut run, position) in group.runs {
             let (Some(at), RunRows::Spans(spans)) = (position, &mut run.rows) else {
                 masked.extend(plan.run(run, false, lease).transpose());

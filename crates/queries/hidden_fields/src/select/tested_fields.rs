@@ -13,7 +13,8 @@ pub fn stored_tests(masker: &Masker, field: &TestedField) -> Option<TestedField>
     if hides_field(&masker.rules, field.name.as_bytes()) {
         return None;
     }
-    let (rules, visible_outcome) = (masker.rules.clone(), field.outcome.clone());
+    let rules = masker.rules.clone();
+    let visible_outcome = field.outcome.clone();
     let has_patterns = rules.iter().any(|rule| !rule.patterns.is_empty());
     let outcome = move |value: &str| {
         // Masking the value alone is not enough, because its context in the line matters. A pattern may begin

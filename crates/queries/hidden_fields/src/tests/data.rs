@@ -64,7 +64,8 @@ impl Generator {
     }
 
     fn labels(&self, signal: Signal, stream: usize) -> Labels {
-        let (app, peer) = (["shop", "bank"][stream / 4], PEERS[stream % 4]);
+        let app = ["shop", "bank"][stream / 4];
+        let peer = PEERS[stream % 4];
         if signal == Signal::Span {
             let list = |text: String| Value::Array(vec![Value::String(text)]);
             let hosts = self.stream_value("resource.hosts", list("10.77.0.9".into()), |suffix| {
@@ -146,9 +147,11 @@ impl Generator {
         }
         if self.random.random_bool(0.3) {
             span.details.trace_state = self.text(&PEERS);
-            let (name, attributes) = (self.text(&PEERS), self.attributes());
+            let name = self.text(&PEERS);
+            let attributes = self.attributes();
             span.details.events.push(Event { ts_ns: start_ns + 5, name, attributes, ..Event::default() });
-            let (trace_state, attributes) = (self.text(&PEERS), self.attributes());
+            let trace_state = self.text(&PEERS);
+            let attributes = self.attributes();
             span.details.links.push(Link { trace_state, attributes, ..Link::default() });
         }
         span
@@ -169,7 +172,8 @@ impl Generator {
                         (model::float_body(f64::from(step * (stream + 1))).into(), Labels::default())
                     }
                     Signal::Span => {
-                        let (span, mut body) = (self.span(step, stream, ts_ns), Vec::new());
+                        let span = self.span(step, stream, ts_ns);
+                        let mut body = Vec::new();
                         span.encode_body(&mut body);
                         (body, span.metadata())
                     }
@@ -197,11 +201,13 @@ pub async fn memory_store(batches: Vec<Batch>) -> Arc<dyn Select> {
 
 /// A store with the last batch in its head and the others in blocks.
 pub async fn real_store(batches: Vec<Batch>) -> (Arc<dyn Select>, tempfile::TempDir) {
-    let (folder, mut config) = (tempfile::tempdir().unwrap(), config::Config::default());
+    let folder = tempfile::tempdir().unwrap();
+    let mut config = config::Config::default();
     config.common.path_prefix = folder.path().display().to_string();
     config.ingester.chunk_idle_period = Period(24 * HOUR_NS);
     config.ingester.max_chunk_age = Period(24 * HOUR_NS);
-    let (bucket, limits) = (bucket::Bucket::memory(), Limits::default().fixed());
+    let bucket = bucket::Bucket::memory();
+    let limits = Limits::default().fixed();
     let shared =
         SharedResources::new(Arc::new(config), bucket, limits, Clock::System, Default::default(), pool());
     let store = Store::open(batches[0].signal(), shared).await.unwrap();

@@ -57,8 +57,9 @@ async fn metrics(store: &Arc<dyn Select>, text: &str) -> String {
 }
 
 async fn traces(store: &Arc<dyn Select>, text: &str) -> String {
-    let (engine, tenants, limits) =
-        (TraceEngine::new(store.clone(), pool()), vec![Tenant::single()], Limits::default());
+    let engine = TraceEngine::new(store.clone(), pool());
+    let tenants = vec![Tenant::single()];
+    let limits = Limits::default();
     match traceql::parse(text).unwrap().expr {
         Expr::Spans(pipeline) => {
             let request = SearchRequest {
@@ -167,7 +168,8 @@ async fn sums_and_rates_equal_those_without_a_rule() {
         metadata: LabelsRef::EMPTY,
     });
     batch.add_rows(Labels::from_pairs([("app", "shop")]).as_ref(), rows);
-    let (store, query) = (memory_store(vec![batch.build()]).await, r#"count_over_time(ALL |= "pass" [50s])"#);
+    let store = memory_store(vec![batch.build()]).await;
+    let query = r#"count_over_time(ALL |= "pass" [50s])"#;
     assert_eq!(
         logs(&personal().wrap(store.clone(), pool(), &pseudonym_key()), query).await,
         logs(&store, query).await
@@ -200,7 +202,8 @@ async fn traceql_answers_equal_those_of_the_twin() {
 #[tokio::test(flavor = "multi_thread")]
 async fn tags_and_whole_traces_equal_those_of_the_twin() {
     let answer = async |store: &Arc<dyn Select>, query: &str| {
-        let (engine, limits) = (TraceEngine::new(store.clone(), pool()), Limits::default());
+        let engine = TraceEngine::new(store.clone(), pool());
+        let limits = Limits::default();
         let request = TagsRequest {
             tenants: vec![Tenant::single()],
             range: *RANGE,

@@ -48,7 +48,8 @@ fn a_path_continues_from_a_name_into_its_value() {
 
 /// Lines with `address` at `guests.to` in their metadata or text, or at `msg.recipient` in the field that became their text.
 fn bookings(address: &str) -> Vec<Batch> {
-    let (guests, record) = (json!([{"to": address}]).to_string(), format!("msg as {LINE}"));
+    let guests = json!([{"to": address}]).to_string();
+    let record = format!("msg as {LINE}");
     let rows = [
         ("{}".to_owned(), ("guests", guests.as_str())),
         (json!({"guests": guests}).to_string(), ("zone", "a")),
@@ -58,7 +59,8 @@ fn bookings(address: &str) -> Vec<Batch> {
     let batch = |part: i64| {
         let mut batch = BatchBuilder::new(Tenant::single(), Signal::Line, RANGE.end_ns);
         for (at, (line, pair)) in (0..12).zip(rows.iter().cycle()) {
-            let (ts_ns, metadata) = (RANGE.start_ns + 1 + part * 100 + at, Labels::from_pairs([*pair]));
+            let ts_ns = RANGE.start_ns + 1 + part * 100 + at;
+            let metadata = Labels::from_pairs([*pair]);
             batch.add_row(RowRef { ts_ns, body: line.as_bytes(), metadata: metadata.as_ref() });
         }
         batch.end_stream(Labels::from_pairs([("app", "shop")]).as_ref());
@@ -71,7 +73,8 @@ fn bookings(address: &str) -> Vec<Batch> {
 async fn no_query_finds_a_value_at_a_divided_path() {
     let hidden = rule(&["guests.to", "msg.recipient"], &[], &[]).unwrap();
     let (store, _folder) = real_store(bookings("secret")).await;
-    let (view, twin) = (hidden.wrap(store, pool(), &pseudonym_key()), memory_store(bookings(MASK)).await);
+    let view = hidden.wrap(store, pool(), &pseudonym_key());
+    let twin = memory_store(bookings(MASK)).await;
     for query in [
         "ALL",
         r#"ALL |= "secret""#,

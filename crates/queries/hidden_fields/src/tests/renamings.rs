@@ -30,8 +30,8 @@ fn documents(mask: Option<&str>) -> Vec<Batch> {
 async fn a_line_is_hidden_by_the_name_of_the_field_that_it_was() {
     let hidden = rule(&["body", "renamed"], &[], &[]).unwrap();
     let (store, _folder) = real_store(documents(None)).await;
-    let (view, twin) =
-        (hidden.wrap(store, pool(), &pseudonym_key()), memory_store(documents(Some(MASK))).await);
+    let view = hidden.wrap(store, pool(), &pseudonym_key());
+    let twin = memory_store(documents(Some(MASK))).await;
     for query in [
         "ALL",
         r#"ALL |= "2468""#,

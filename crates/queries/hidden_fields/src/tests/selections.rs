@@ -27,10 +27,8 @@ const ROW_LABELS: [&str; 9] = [
 ];
 
 fn matcher(random: &mut StdRng, names: &[&str]) -> Matcher {
-    let (name, op) = (
-        pick(random, names),
-        pick(random, &[MatchOp::Equal, MatchOp::NotEqual, MatchOp::Regex, MatchOp::NotRegex]),
-    );
+    let name = pick(random, names);
+    let op = pick(random, &[MatchOp::Equal, MatchOp::NotEqual, MatchOp::Regex, MatchOp::NotRegex]);
     let pseudonym =
         format!("***:80{}", pseudonym_key().suffix(&model::Tenant::single(), name, "10.77.0.1:80"));
     let value = match op {
@@ -128,7 +126,8 @@ async fn rows(store: &dyn Select, selection: &Selection) -> Vec<(i64, String)> {
     let streams: BTreeSet<_> = runs.iter().map(|run| &run.stream.labels).collect();
     assert_eq!(runs.iter().map(|run| run.new_streams as usize).sum::<usize>(), streams.len());
     let rank = |ts_ns: i64| if selection.direction == Direction::Forward { ts_ns } else { !ts_ns };
-    let (mut all, mut bound) = (Vec::new(), i64::MIN);
+    let mut all = Vec::new();
+    let mut bound = i64::MIN;
     for Run { stream, rows, bound_ns, .. } in runs {
         assert!(!rows.is_empty() && rows.ts_ns().iter().all(|ts_ns| rank(*ts_ns) >= bound));
         bound = rank(bound_ns);
@@ -139,7 +138,8 @@ async fn rows(store: &dyn Select, selection: &Selection) -> Vec<(i64, String)> {
             }
             rows => {
                 for (at, row) in rows.rows().enumerate() {
-                    let (body, length) = (String::from_utf8_lossy(row.body), rows.as_ref().body_len(at));
+                    let body = String::from_utf8_lossy(row.body);
+                    let length = rows.as_ref().body_len(at);
                     all.push((rank(row.ts_ns), format!("{stream:?} {body} {length} {}", row.metadata)));
                 }
                 continue;
@@ -170,8 +170,10 @@ async fn selections_equal_those_of_the_twin() {
             personal().wrap(memory_store(batches(signal, Variant::Stored)).await, pool(), &pseudonym_key());
         let mut answered = 0;
         for view in [&real, &real, &shuffled].repeat(40) {
-            let (selection, name) = (selection(random, signal), pick(random, stream_labels(signal)));
-            let (found, expected) = (rows(&**view, &selection).await, rows(&*twin, &selection).await);
+            let selection = selection(random, signal);
+            let name = pick(random, stream_labels(signal));
+            let found = rows(&**view, &selection).await;
+            let expected = rows(&*twin, &selection).await;
             found.iter().zip(&expected).for_each(|(one, other)| assert_eq!(one, other, "{selection:?}"));
             assert_eq!(found.len(), expected.len(), "{selection:?}");
             assert_eq!(
@@ -190,7 +192,8 @@ async fn columns_that_a_query_does_not_name_have_no_hidden_value() {
     let (store, _folder) = real_store(batches(Signal::Span, Variant::Stored)).await;
     let view = personal().wrap(store.clone(), pool(), &pseudonym_key());
     for (names, trace_states) in [(&[][..], false), (&["zone", "to"], true)] {
-        let (names, fields) = (names.iter().copied().map(str::to_owned).collect(), SpanFields::default());
+        let names = names.iter().copied().map(str::to_owned).collect();
+        let fields = SpanFields::default();
         let spans = Some(SpanFields { trace_states, ..fields });
         let reduction = Some(Arc::new(Reduction { names: Some(names), spans, ..Reduction::default() }));
         let selection = Selection { reduction, ..all_rows(Signal::Span) };
@@ -227,8 +230,8 @@ async fn statistics_and_estimates_do_not_confirm_a_guess() {
         let mut counts = Vec::new();
         for variant in [Variant::Stored, Variant::OtherSecrets] {
             let (store, _folder) = real_store(batches(signal, variant)).await;
-            let (view, random) =
-                (personal().wrap(store, pool(), &pseudonym_key()), &mut StdRng::seed_from_u64(5));
+            let view = personal().wrap(store, pool(), &pseudonym_key());
+            let random = &mut StdRng::seed_from_u64(5);
             for _ in 0..50 {
                 let selection = selection(random, signal);
                 rows(&*view, &selection).await;

@@ -44,7 +44,9 @@ impl DecodedText {
     /// Decodes the escapes that `read` recognises, each of which begins with one of `first_bytes`. Returns
     /// `None` if there are none.
     fn new(source: &[u8], first_bytes: [u8; 2], read: EscapeReader) -> Option<Self> {
-        let (mut text, mut places, mut copied) = (Vec::new(), Vec::new(), 0);
+        let mut text = Vec::new();
+        let mut places = Vec::new();
+        let mut copied = 0;
         for at in memchr::memchr2_iter(first_bytes[0], first_bytes[1], source) {
             let Some((unit, length)) = read(&source[at..]).filter(|_| at >= copied) else { continue };
             text.reserve(source.len() - copied);

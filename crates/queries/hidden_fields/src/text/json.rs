@@ -55,7 +55,8 @@ fn next_token(json: &[u8], at: usize) -> Option<Range<usize>> {
 
 /// Clips the sorted `edits` to the contents of JSON strings, and widens them to cover whole numbers and constants.
 pub fn within_values(json: &[u8], mut edits: &[Edit]) -> Vec<Edit> {
-    let (mut fitted, mut at) = (Vec::new(), 0);
+    let mut fitted = Vec::new();
+    let mut at = 0;
     while let Some(token) = next_token(json, at).filter(|_| !edits.is_empty()) {
         at = token.end;
         edits = &edits[edits.partition_point(|edit| edit.place.end <= token.start)..];
@@ -77,7 +78,9 @@ pub fn within_values(json: &[u8], mut edits: &[Edit]) -> Vec<Edit> {
 /// unescaping.
 pub fn find_fields(rules: &Rules, parent: &[u8], json: &[u8], edits: &mut Vec<Edit>) -> StringPaths {
     let mut paths = StringPaths::new();
-    let (mut path, mut at, mut is_hidden) = (FieldPath::below(parent), 0, false);
+    let mut path = FieldPath::below(parent);
+    let mut at = 0;
+    let mut is_hidden = false;
     while let Some(token) = next_token(json, at) {
         at = token.end;
         let content = token.start + 1..token.end - 1;

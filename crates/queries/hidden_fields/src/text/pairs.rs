@@ -103,8 +103,13 @@ struct Parent<'t> {
 /// Returns the edits for the values of hidden fields in `text`, which is the value at the path `parent`. Adds
 /// to `paths` the field path of each double-quoted string that has members.
 pub fn find(rules: &Rules, parent: &[u8], text: &[u8], paths: &mut StringPaths) -> Vec<Edit> {
-    let (mut edits, mut path, mut parents) = (Vec::new(), FieldPath::below(parent), Vec::<Parent<'_>>::new());
-    let (mut quotes, mut searched_bytes, mut last, mut tag) = (QuoteState::default(), 0, 0, &text[..0]);
+    let mut edits = Vec::new();
+    let mut path = FieldPath::below(parent);
+    let mut parents = Vec::<Parent<'_>>::new();
+    let mut quotes = QuoteState::default();
+    let mut searched_bytes = 0;
+    let mut last = 0;
+    let mut tag = &text[..0];
     for at in memchr::memchr3_iter(b':', b'=', b'>', text) {
         // The name of the tag in which `at` lies. An end tag's name begins with its slash.
         if let Some(open) = memchr::memrchr(b'<', &text[last..at]).map(|open| last + open + 1) {
@@ -125,7 +130,8 @@ pub fn find(rules: &Rules, parent: &[u8], text: &[u8], paths: &mut StringPaths) 
         let Some(pair) = (if text[at] == b'>' { element(text, at) } else { pair(text, at) }) else {
             continue;
         };
-        let (start, is_element) = (pair.value_start, pair.syntax == Syntax::Xml);
+        let start = pair.value_start;
+        let is_element = pair.syntax == Syntax::Xml;
         // The first key in `user=Account(name=a)` is read as `Account(name`, but the type name is not part of
         // the path.
         let inner_key = memchr::memrchr2(b'(', b'[', pair.key).map(|open| &pair.key[open + 1..]);
@@ -328,7 +334,8 @@ fn in_repeated_quotes(text: &[u8], start: usize, syntax: Syntax) -> Option<Edit>
 
 /// End of a value without quotes around it. Brackets and strings in it, as in `User(id=1, name="a b")`, belong to it.
 fn bare_end(text: &[u8], start: usize, syntax: Syntax, is_in_string: bool) -> usize {
-    let (mut at, mut depth) = (start, 0usize);
+    let mut at = start;
+    let mut depth = 0usize;
     while let Some(byte) = text.get(at) {
         match byte {
             b'\\' if matches!(text.get(at + 1), Some(b'"' | b'\\')) => at += 1,

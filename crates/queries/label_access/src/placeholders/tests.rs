@@ -7,7 +7,9 @@ use model::{Append as _, BatchBuilder, FieldValue, Labels, Reduction, RowColumns
 const TRACE_ID: [u8; 16] = [1; 16];
 
 fn placeholder() -> Span {
-    let (span_id, parent_id, name) = ([2; 8], [3; 8], NAME.to_owned());
+    let span_id = [2; 8];
+    let parent_id = [3; 8];
+    let name = NAME.to_owned();
     Span { trace_id: TRACE_ID, span_id, parent_id, start_ns: 5, duration_ns: 7, name, ..Span::default() }
 }
 
@@ -23,14 +25,16 @@ fn span() -> Span {
 }
 
 fn span_rows() -> RowColumns {
-    let (span, mut body) = (span(), Vec::new());
+    let span = span();
+    let mut body = Vec::new();
     span.encode_body(&mut body);
     RowColumns::from_rows([RowRef { ts_ns: span.start_ns, body: &body, metadata: span.metadata().as_ref() }])
 }
 
 #[tokio::test]
 async fn spans_of_others_are_placeholders_only_when_a_trace_is_read_by_its_id() {
-    let (store, mut batch) = (MemoryStore::new(), BatchBuilder::new(Tenant::single(), Signal::Span, 0));
+    let store = MemoryStore::new();
+    let mut batch = BatchBuilder::new(Tenant::single(), Signal::Span, 0);
     for team in ["bank", "shop"] {
         batch.add_rows(
             Labels::from_pairs([("resource.team", team)]).as_ref(),

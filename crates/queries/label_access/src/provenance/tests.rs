@@ -39,7 +39,8 @@ fn a_reader_sees_only_the_texts_that_quote_permitted_data() {
 
 #[test]
 fn alerts_of_others_are_absent_and_hidden_values_are_masked() {
-    let (reader, provenance) = (masking(&[SHOP]), rule(masking(&[SHOP]), &[]));
+    let reader = masking(&[SHOP]);
+    let provenance = rule(masking(&[SHOP]), &[]);
     let labels = |team, card| Labels::from_pairs([("team", team), ("card", card)]);
     assert!(reader.view_alert(&labels("bank", "4111"), Some(&provenance)).is_none());
     let view = reader.view_alert(&labels("shop", "4111"), Some(&provenance)).unwrap();

@@ -37,7 +37,8 @@ fn an_intersection_is_limited_by_the_number_of_its_combinations() {
     assert_eq!(of("a", 2).intersect(&of("b", SELECTORS_MAX / 2)).unwrap().texts().len(), SELECTORS_MAX);
     let error = of("a", 17).intersect(&of("b", 16)).unwrap_err();
     assert!(error.message().contains("272 combinations"), "{error}");
-    let (wide, narrow) = (of("a", 30), of("a", 20));
+    let wide = of("a", 30);
+    let narrow = of("a", 20);
     assert_eq!(
         [wide.intersect(&narrow).unwrap(), narrow.intersect(&wide).unwrap()],
         [narrow.clone(), narrow]

@@ -94,7 +94,8 @@ fn thousands_of_values_are_counted_exactly() {
     let lines = Vec::from_iter((0..4000).map(|at| format!("n={}", at % 3000)));
     let lines = Vec::from_iter(lines.iter().map(String::as_str));
     assert_eq!(fields(&[stream(&[], &lines)], 10, &memory()).unwrap().pop().unwrap().cardinality, 3000);
-    let (streams, small) = ([stream(&[], &lines)], ByteBudget::new("query", 20_000));
+    let streams = [stream(&[], &lines)];
+    let small = ByteBudget::new("query", 20_000);
     assert_eq!(fields(&streams, 10, &small).unwrap_err().kind(), base::ErrorKind::Limit);
     assert_eq!(field_values(&streams, "n", 3000, &small).unwrap_err().kind(), base::ErrorKind::Limit);
 }

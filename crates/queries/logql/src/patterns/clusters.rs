@@ -133,7 +133,8 @@ fn members_by_pattern(texts: &[Cow<'_, str>]) -> BTreeMap<String, Vec<usize>> {
     });
     let mut patterns = BTreeMap::<String, Vec<usize>>::new();
     for Template { tokens, members, .. } in templates.flat_map(|one| one.by_message(&shapes)) {
-        let (template, members) = (tokens::join(&tokens), members.iter().map(|at| &shapes[*at]));
+        let template = tokens::join(&tokens);
+        let members = members.iter().map(|at| &shapes[*at]);
         let lines = members.clone().flat_map(|shape| &shape.lines);
         let mut filter = filter::matching_all(&template, members.map(|shape| shape.text).collect());
         if !filter.matches_shapes {

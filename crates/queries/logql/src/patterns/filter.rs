@@ -18,7 +18,8 @@ pub struct Filter {
 /// becomes part of a placeholder.
 pub fn matching_all(template: &str, lines: Vec<&str>) -> Filter {
     let pieces = pieces(template);
-    let (mut pattern, mut matches_shapes) = (String::new(), true);
+    let mut pattern = String::new();
+    let mut matches_shapes = true;
     // The part of each line that follows the literals matched so far. It is never empty before the end of the pattern, so a final
     // placeholder always matches.
     let mut rests = lines;

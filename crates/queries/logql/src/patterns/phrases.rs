@@ -48,7 +48,8 @@ fn by_phrase(
     line_counts: &[usize],
     shapes: Vec<usize>,
 ) -> Vec<Vec<usize>> {
-    let (mut firsts, mut seconds) = (HashMap::<_, usize>::new(), HashMap::<_, usize>::new());
+    let mut firsts = HashMap::<_, usize>::new();
+    let mut seconds = HashMap::<_, usize>::new();
     let mut by_words = HashMap::<_, Vec<usize>>::new();
     for shape in shapes.iter().copied() {
         *firsts.entry(first[shape]).or_default() += line_counts[shape];

@@ -94,7 +94,8 @@ pub async fn sample(
     range: TimeRange,
     size: SampleSize,
 ) -> Result<Sample> {
-    let (mut streams, mut lease) = (Vec::new(), memory.lease(0)?);
+    let mut streams = Vec::new();
+    let mut lease = memory.lease(0)?;
     for selection in &selections {
         let own = store.streams(selection.stream_query()).await?;
         lease.grow(own.iter().map(StreamStats::held_bytes).sum())?;
@@ -148,7 +149,8 @@ impl Reader<'_> {
         let amounts: Vec<Amount> =
             futures_util::stream::iter(reads).buffered(parallel as usize).try_collect().await?;
         let scale = move |at: usize, fraction: f64, line: &mut SampledLine| {
-            let (probe, Amount { rows, bytes }) = (&probes.list[at], amounts[at]);
+            let probe = &probes.list[at];
+            let Amount { rows, bytes } = amounts[at];
             // The index also counts deleted lines and duplicates. Dividing by the index's row count, and not
             // by the number of lines that were read, leaves them out of the estimate. A probe that stopped
             // early has to use the number of lines read.
@@ -169,7 +171,8 @@ impl Reader<'_> {
         bytes_max: u64,
         part_at: impl Fn(i64) -> usize + Copy + Send + 'static,
     ) -> Result<Amount> {
-        let (budget, mut amount) = (selection.budget.clone(), Amount::default());
+        let budget = selection.budget.clone();
+        let mut amount = Amount::default();
         let mut jobs = self.store.select(selection).ready_chunks(JOB_RUNS);
         while amount.bytes <= bytes_max
             && let Some(runs) = jobs.next().await

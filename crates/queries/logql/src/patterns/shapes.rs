@@ -17,7 +17,9 @@ pub struct Shape<'t> {
 
 /// Groups `texts` by their shapes, in the order of their first lines.
 pub fn group<'t>(texts: impl Iterator<Item = &'t str>) -> Vec<Shape<'t>> {
-    let (mut shapes, mut by_hash, mut shape) = (Vec::new(), HashMap::new(), Vec::new());
+    let mut shapes = Vec::new();
+    let mut by_hash = HashMap::new();
+    let mut shape = Vec::new();
     for (line, text) in texts.enumerate() {
         write_shape(text.as_bytes(), &mut shape);
         let at = *by_hash.entry(xxh3_128(&shape)).or_insert_with(|| {

@@ -10,7 +10,8 @@ const MARKS: &[u8] = b"=,;()[]{}\"'|<>";
 
 /// For each byte whether it is a visible ASCII character other than a mark.
 const WORD_BYTES: [bool; 256] = {
-    let (mut bytes, mut at) = ([false; 256], 0);
+    let mut bytes = [false; 256];
+    let mut at = 0;
     while at < bytes.len() {
         bytes[at] = (at as u8).is_ascii_graphic();
         at += 1;

@@ -8,7 +8,8 @@ pub fn fold(expr: MetricExpr) -> MetricExpr {
     match expr {
         MetricExpr::Binary(binary) => {
             let Binary { op, left, right, return_bool, matching } = *binary;
-            let (left, right) = (fold(left), fold(right));
+            let left = fold(left);
+            let right = fold(right);
             match (&left, &right) {
                 (MetricExpr::Literal(a), MetricExpr::Literal(b)) if !is_set_operator(op) => {
                     MetricExpr::Literal(scalars(op, *a, *b))

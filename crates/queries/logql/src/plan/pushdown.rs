@@ -79,7 +79,8 @@ impl Pushdown {
             remaining_stages: Vec::new(),
             placements: Vec::with_capacity(stages.len()),
         };
-        let (mut is_stored_text, mut follows_only_filters) = (true, true);
+        let mut is_stored_text = true;
+        let mut follows_only_filters = true;
         let mut keeps_labels = true;
         for stage in stages {
             let properties = stage.properties();

@@ -205,7 +205,8 @@ async fn explain_range_aggregation(
 ) -> Result<ExplainedLeaf> {
     let mut leaf = leaf.clone();
     leaf.range.log = join::assumed(&leaf.range.log)?;
-    let (leaf, range) = (&leaf, &leaf.range);
+    let range = &leaf.range;
+    let leaf = &leaf;
     let SplitPipeline { pushdown, pipeline } = range_aggregation::compile(leaf)?;
     let mut stages = text::stages(&range.log.stages, &pushdown.placements);
     stages.extend(range.unwrap.as_ref().map(|unwrap| ExplainedStage {
@@ -222,7 +223,8 @@ async fn explain_range_aggregation(
     if let Some(fields) = reduction.as_ref().and_then(|reduction| reduction.fields.as_ref()) {
         reads.push_str(&format!("; of lines in columns, only {} is decoded", fields.names.join(", ")));
     }
-    let (matchers, time_range) = (&range.log.matchers, windows.time_range());
+    let matchers = &range.log.matchers;
+    let time_range = windows.time_range();
     let mut selections = range_aggregation::selections(context, leaf, (matchers, &pushdown), time_range);
     for selection in &mut selections {
         selection.projection = pipeline.projection();

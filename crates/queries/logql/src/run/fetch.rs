@@ -243,7 +243,8 @@ impl<'g, 'q, S: RunSink> RunFetcher<'g, 'q, S> {
         runs: &mut (impl Stream<Item = StoreItem> + Unpin),
     ) -> Result<bool> {
         // The outer `None` means that nothing is ready, and `Some(None)` that all selections have ended.
-        let (mut next, mut has_started_job) = (Some(Some(first)), false);
+        let mut next = Some(Some(first));
+        let mut has_started_job = false;
         while let Some(item) = next.take() {
             match item {
                 None => return Ok(false),
@@ -295,7 +296,8 @@ impl<'g, 'q, S: RunSink> RunFetcher<'g, 'q, S> {
 
     fn start(&mut self, job: Job) {
         if !job.runs.is_empty() {
-            let (sink, cost) = (self.sink.clone(), self.context.cost.clone());
+            let sink = self.sink.clone();
+            let cost = self.context.cost.clone();
             self.jobs.push(Box::pin(self.context.pool.run(move || job.execute(&*sink, &cost))));
         }
     }

@@ -64,14 +64,16 @@ pub(super) fn assumed(log: &LogExpr) -> Result<LogExpr> {
 /// # Errors
 /// Errors of [`range_aggregation::compile`].
 pub(super) fn parts(leaf: &Leaf, mut stages: SplitPipeline) -> Result<Vec<(Vec<Matcher>, SplitPipeline)>> {
-    let (matchers, pushdown) = (leaf.range.log.matchers.clone(), &mut stages.pushdown);
+    let matchers = leaf.range.log.matchers.clone();
+    let pushdown = &mut stages.pushdown;
     let only_counts = matches!(*pushdown.remaining_stages, [Stage::Join(_)])
         && PaneSum::for_aggregation(&leaf.range, &[]).is_some();
     let Some(hint) = pushdown.label_matchers.iter_mut().find(|matcher| only_counts && matcher.is_hint())
     else {
         return Ok(vec![(matchers, stages)]);
     };
-    let (name, passes_missing) = (hint.name.clone(), hint.matches_empty());
+    let name = hint.name.clone();
+    let passes_missing = hint.matches_empty();
     // The general part keeps the join stage, but now reads only the lines that have no value in their
     // metadata.
     let lacks_value = Matcher::hint(&name, move |values, results| {
@@ -113,7 +115,8 @@ impl QueryContext<'_> {
                     && Box::pin(self.has_ids_in_texts(log, at, range)).await?;
                 tested = Box::pin(self.tested_traces((&log.matchers, earlier), stage, range)).await?;
             }
-            let (budget, scan) = (self.budget.clone(), self.scan.clone());
+            let budget = self.budget.clone();
+            let scan = self.scan.clone();
             let scope = JoinScope { tenants: self.tenants, limits: self.limits, budget, scan };
             self.joins.evaluate(&mut stage.join, range, tested.as_ref(), scope).await?;
         }
@@ -249,7 +252,8 @@ impl LineKeys {
         let labels = label.map_or(trace_id::LABELS.to_vec(), |label| vec![label]);
         let grouping = Grouping { without: false, labels: labels.into_iter().map(str::to_owned).collect() };
         let output = PipelineOutput::Samples { value: SampleValue::Count, grouping: Some(&grouping) };
-        let (stages, keys) = (SplitPipeline::compile(stages, output)?, Mutex::new(Some(keys)));
+        let stages = SplitPipeline::compile(stages, output)?;
+        let keys = Mutex::new(Some(keys));
         Ok(Self { stages, labels: grouping.labels, searches_text: false, count_max: None, keys })
     }
 
@@ -280,9 +284,12 @@ impl LineKeys {
 
 impl RunSink for LineKeys {
     fn consume(&self, runs: &[FetchedRun]) -> Result<()> {
-        let (mut scratch, mut values, mut ends) = (Scratch::default(), String::new(), Vec::new());
+        let mut scratch = Scratch::default();
+        let mut values = String::new();
+        let mut ends = Vec::new();
         // Without stages, the labels of a line depend only on its stream and metadata.
-        let (mut ids, has_stages) = (Vec::new(), !self.stages.pushdown.remaining_stages.is_empty());
+        let mut ids = Vec::new();
+        let has_stages = !self.stages.pushdown.remaining_stages.is_empty();
         // The first lines of a long run mostly have more values than are needed.
         let first_len = self.count_max.map_or(usize::MAX, |max| FIRST_LINES_PER_VALUE * max);
         let parts = runs.iter().flat_map(|fetched| {
@@ -293,7 +300,8 @@ impl RunSink for LineKeys {
             parts.filter(|(_, part)| !part.is_empty() && !self.is_done(0))
         {
             check_cancelled()?;
-            let (pipeline, rows) = (self.stages.pipeline.for_stream(labels), run.rows.as_ref());
+            let pipeline = self.stages.pipeline.for_stream(labels);
+            let rows = run.rows.as_ref();
             let mut is_seen = vec![false; rows.shared_contents()];
             // Metadata of the last line that had none of the labels.
             let mut without_value = None;

@@ -40,7 +40,8 @@ pub fn check_steps(start_ns: i64, end_ns: i64, step_ns: i64) -> Result<()> {
 /// # Errors
 /// [`base::ErrorKind::Limit`].
 pub fn check_length(limits: &Limits, start_ns: i64, end_ns: i64) -> Result<()> {
-    let (limit, length_ns) = (limits.max_query_length, end_ns.saturating_sub(start_ns));
+    let limit = limits.max_query_length;
+    let length_ns = end_ns.saturating_sub(start_ns);
     if limit.is_zero() || length_ns <= limit.ns() {
         return Ok(());
     }
@@ -96,7 +97,8 @@ pub fn check_line_limit(limits: &Limits, requested: usize) -> Result<()> {
 /// # Errors
 /// [`base::ErrorKind::Limit`].
 pub fn check_matchers(limits: &Limits, matchers: &[Matcher]) -> Result<()> {
-    let (limit, count) = (limits.max_streams_matchers_per_query, matchers.len());
+    let limit = limits.max_streams_matchers_per_query;
+    let count = matchers.len();
     if count > limit {
         return Err(Error::limit(format!(
             "max streams matchers per query exceeded, matchers-count > limit ({count} > {limit})"

@@ -81,7 +81,9 @@ async fn evaluate_batch(
     steps: Steps,
     is_instant: bool,
 ) -> Result<(Vec<StepSeries>, BatchBytes)> {
-    let (mut leaves, mut leases, mut leaf_bytes) = (Vec::new(), Vec::new(), 0);
+    let mut leaves = Vec::new();
+    let mut leases = Vec::new();
+    let mut leaf_bytes = 0;
     let limit = context.series_limit;
     // Operators need all series of their operands.
     let leaf_limit = if matches!(plan.root, Node::Leaf(_)) { limit } else { SeriesLimit::default() };
@@ -96,7 +98,8 @@ async fn evaluate_batch(
     }
     let memory = OperandMemory::new(context.budget.lease(0)?);
     let mut evaluator = RootEvaluator { leaves, memory, decoded_bytes: Cell::new(0) };
-    let (root, is_ordered) = (plan.root.clone(), is_instant && plan.is_sorted);
+    let root = plan.root.clone();
+    let is_ordered = is_instant && plan.is_sorted;
     let result = context.pool.run(move || {
         let mut series = match root {
             Node::Leaf(at) => evaluator.leaves.swap_remove(at),

@@ -37,7 +37,8 @@ impl PaneSum {
         windows: &Windows,
         mut emit: impl FnMut(u64, usize, f64),
     ) -> usize {
-        let (mut first, mut total) = (0, 0);
+        let mut first = 0;
+        let mut total = 0;
         while let Some((first_ns, later)) = rows.ts_ns.get(first..).and_then(<[i64]>::split_first) {
             let pane_end_ns = windows.pane_end(*first_ns);
             let last = first + later.partition_point(|ts_ns| *ts_ns <= pane_end_ns);

@@ -55,7 +55,8 @@ pub(super) async fn evaluate(
     let range = &leaf.range;
     let windows = leaf.windows(steps);
     let function = WindowFunction::new(range.op, range.parameter, range.range_ns);
-    let (matchers, time_range) = (&range.log.matchers, windows.time_range());
+    let matchers = &range.log.matchers;
+    let time_range = windows.time_range();
     let absent_labels = (range.op == RangeOp::AbsentOverTime).then(|| absent_labels(matchers));
     let Some(stages) = context.ignore_error_without_streams(compile(leaf), matchers, time_range).await?
     else {
@@ -98,8 +99,8 @@ pub(super) async fn evaluate(
         Ok::<_, Error>(merged)
     };
     let is_reduced = reduction(leaf, &stages.pipeline, &windows).is_some();
-    let (parts, mut merged) =
-        (join::parts(leaf, stages)?, MergedSeries::new(context.budget.lease(0)?, limit));
+    let parts = join::parts(leaf, stages)?;
+    let mut merged = MergedSeries::new(context.budget.lease(0)?, limit);
     for part in &parts {
         merged = aggregate(part, true, merged).await?;
     }
@@ -353,7 +354,8 @@ impl MergedSeries {
         if let Some(error) = self.error {
             return Err(error.into_error());
         }
-        let (mut lease, row_bytes) = (budget.lease(0)?, self.series.held_bytes());
+        let mut lease = budget.lease(0)?;
+        let row_bytes = self.series.held_bytes();
         let mut all = Vec::with_capacity(self.series.series_count());
         self.series.try_for_each(|labels, accumulator| {
             let points = function.plateaus(accumulator, windows);

@@ -78,7 +78,8 @@ impl RootEvaluator {
                     self.mapped(vector, steps, |b| combine(*op, *return_bool, *a, b, b))?
                 }
                 _ => {
-                    let (left, right) = (self.decoded(left, steps)?, self.decoded(right, steps)?);
+                    let left = self.decoded(left, steps)?;
+                    let right = self.decoded(right, steps)?;
                     match binary(*op, *return_bool, matching.as_ref(), left, right)? {
                         Operand::Vector(series) => series.into_iter().map(PlateauSeries::encode).collect(),
                         Operand::Scalar(_) => return Err(Error::bug("two vectors have given a number")),

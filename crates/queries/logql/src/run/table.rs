@@ -95,7 +95,8 @@ pub(super) async fn evaluate(
     });
     context.fetch(selections(context, table, &stages, range), sink.clone()).await?;
     let groups = sink.groups.lock().take().ok_or_else(|| Error::bug("a table without its groups"))?;
-    let (table, lease) = (table.clone(), context.budget.lease(0)?);
+    let table = table.clone();
+    let lease = context.budget.lease(0)?;
     let finish = move || rows::finish(&table, groups, row_limit, range.end_ns, lease);
     let (cells, warnings) = context.pool.run(finish).await??;
     context.warnings.lock().extend(warnings);
@@ -115,7 +116,8 @@ struct TableSink {
 impl RunSink for TableSink {
     fn consume(&self, runs: &[FetchedRun]) -> Result<()> {
         let used_labels = self.pipeline.reduction().and_then(|reduction| reduction.names.as_deref());
-        let (mut streams, mut batch) = (StreamGroups::default(), LineBatch::default());
+        let mut streams = StreamGroups::default();
+        let mut batch = LineBatch::default();
         let mut scratch = Scratch::default();
         for FetchedRun { labels, run } in runs {
             let stream = streams.group_of(&self.pipeline, used_labels, labels);

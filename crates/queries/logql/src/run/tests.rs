@@ -24,7 +24,8 @@ const RUNS: usize = 1000;
 
 impl Select for Runs {
     fn select(&self, selection: Selection) -> RunStream {
-        let (fetched, fails_at) = (self.fetched.clone(), self.fails_at);
+        let fetched = self.fetched.clone();
+        let fails_at = self.fails_at;
         let text = vec![b'x'; self.text_bytes];
         let stream = Arc::new(Stream::new(Labels::from_pairs([("app", "a")])));
         let forward = selection.direction == Direction::Forward;

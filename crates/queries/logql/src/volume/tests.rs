@@ -89,7 +89,8 @@ proptest! {
         let range = TimeRange::new(start, start + length);
         let by = GroupBy::Stream;
         let total = |ranges: &[TimeRange]| volumes_of(&streams, ranges, &by).iter().map(Volume::total).sum::<f64>();
-        let (whole, parts) = (total(&[range]), total(&aligned_ranges(range, step)));
+        let whole = total(&[range]);
+        let parts = total(&aligned_ranges(range, step));
         prop_assert!((whole - parts).abs() < 1e-6 * whole.max(1.0), "{} {}", whole, parts);
         prop_assert_eq!(index_stats(&streams, range).bytes, whole.round() as u64);
     }
@@ -118,7 +119,8 @@ proptest! {
         let mut streams = [stream(&[("a", "0")], &[]), stream(&[("a", "1")], &[])];
         let mut times_ns = [Vec::new(), Vec::new()];
         for (at, base_ns, offsets_ns) in runs {
-            let (min_ns, max_ns) = (offsets_ns.iter().min().unwrap(), offsets_ns.iter().max().unwrap());
+            let min_ns = offsets_ns.iter().min().unwrap();
+            let max_ns = offsets_ns.iter().max().unwrap();
             streams[at].runs.push(run(base_ns + min_ns, base_ns + max_ns, 10 * offsets_ns.len() as u64));
             times_ns[at].extend(offsets_ns.iter().map(|offset_ns| base_ns + offset_ns));
         }

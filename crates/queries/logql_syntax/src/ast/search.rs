@@ -38,7 +38,8 @@ pub struct Term<'t> {
 
 /// Splits `timeout -health "card refused"` into its three terms. A quote without a partner is part of a word.
 pub fn terms(text: &str) -> Vec<Term<'_>> {
-    let (mut terms, mut rest) = (Vec::new(), text.trim());
+    let mut terms = Vec::new();
+    let mut rest = text.trim();
     while !rest.is_empty() {
         let excluded =
             rest.strip_prefix('-').filter(|after| after.starts_with(|next: char| !next.is_whitespace()));

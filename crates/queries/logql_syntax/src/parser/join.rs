@@ -19,7 +19,8 @@ impl Parser<'_> {
     /// Parses a join after its `|`, if there is one.
     pub fn join(&mut self) -> Result<Option<Stage>> {
         let Token::Identifier(label) = *self.peek()? else { return Ok(None) };
-        let (rest, position) = (self.lexer.rest(), self.lexer.position());
+        let rest = self.lexer.rest();
+        let position = self.lexer.position();
         let read = if label == trace_id::ANY_LABEL && rest.starts_with('.') {
             self.trace_condition(rest).map(Some)
         } else {
@@ -49,7 +50,9 @@ impl Parser<'_> {
         let parts = parts.ok_or_else(|| {
             Error::invalid("trace. needs a field, an operator and a value, as in trace.duration > 2s")
         })?;
-        let (name, op, value) = (&parts[1], if &parts[2] == "==" { "=" } else { &parts[2] }, &parts[3]);
+        let name = &parts[1];
+        let op = if &parts[2] == "==" { "=" } else { &parts[2] };
+        let value = &parts[3];
         let is_scoped = ["span.", "resource.", "event.", "link.", "instrumentation."];
         let field = match name {
             "duration" | "rootName" | "rootService" | "id" => format!("trace:{name}"),

@@ -129,7 +129,8 @@ impl Operators for FilterGrammar<'_, '_> {
         let right = pratt::parse(self, strength)?;
         self.0.nesting.leave();
         let depth = tree_depth(left.depth, right.depth)?;
-        let (left, right) = (Box::new(left.filter), Box::new(right.filter));
+        let left = Box::new(left.filter);
+        let right = Box::new(right.filter);
         let filter = match operator {
             Connective::Or => LabelFilter::Or(left, right),
             _ => LabelFilter::And(left, right),

@@ -171,7 +171,8 @@ impl<'t> Parser<'t> {
     fn range_aggregation(&mut self, op: RangeOp) -> Result<ParsedExpr> {
         self.next()?;
         self.expect(Word::OpenParen)?;
-        let (mut number, mut distinct_label) = (None, None);
+        let mut number = None;
+        let mut distinct_label = None;
         let range = match *self.peek()? {
             Token::Number(text) => {
                 self.next()?;

@@ -174,7 +174,8 @@ impl<'t> Parser<'t> {
     }
 
     fn logfmt(&mut self) -> Result<Stage> {
-        let (mut strict, mut keep_empty) = (false, false);
+        let mut strict = false;
+        let mut keep_empty = false;
         while let Token::Flag(flag) = *self.peek()? {
             self.next()?;
             match flag {

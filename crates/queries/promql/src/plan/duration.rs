@@ -47,11 +47,13 @@ fn seconds(expr: &DurationExpr, query: &MetricQuery) -> Result<f64> {
         DurationExpr::Negative(inner, _) => -seconds(inner, query)?,
         DurationExpr::Paren(inner, _) => seconds(inner, query)?,
         DurationExpr::Choice(choice) => {
-            let (left, right) = (seconds(&choice.left, query)?, seconds(&choice.right, query)?);
+            let left = seconds(&choice.left, query)?;
+            let right = seconds(&choice.right, query)?;
             if choice.largest { left.max(right) } else { left.min(right) }
         }
         DurationExpr::Binary(binary) => {
-            let (left, right) = (seconds(&binary.left, query)?, seconds(&binary.right, query)?);
+            let left = seconds(&binary.left, query)?;
+            let right = seconds(&binary.right, query)?;
             match binary.op {
                 DurationOp::Add => left + right,
                 DurationOp::Sub => left - right,

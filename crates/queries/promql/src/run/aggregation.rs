@@ -190,7 +190,8 @@ impl Evaluator<'_> {
                 let ratio = ratio_at(*step);
                 let capped = ratio.clamp(-1.0, 1.0);
                 if ratio != capped {
-                    let (ratio, capped) = (go::format_g(ratio), go::format_g(capped));
+                    let ratio = go::format_g(ratio);
+                    let capped = go::format_g(capped);
                     let message =
                         format!("ratio value should be between -1 and 1, got {ratio}, capping to {capped}");
                     self.warn(span, &message);

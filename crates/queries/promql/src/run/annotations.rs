@@ -33,7 +33,8 @@ impl Annotations {
         for SparseTime { interval_ns, until_ns } in
             stats.sparse.get().into_iter().chain(stats.legacy_sparse.get())
         {
-            let (until, interval) = (rfc3339(until_ns), Period(interval_ns));
+            let until = rfc3339(until_ns);
+            let interval = Period(interval_ns);
             let message = format!(
                 "PromQL info: samples until {until} may be downsampled or aggregated to an interval of {interval}, so results for that \
                  time are approximate"
@@ -118,7 +119,9 @@ impl Annotations {
         };
         let kind = |is_histogram| if is_histogram { "histogram" } else { "float" };
         let message = "incompatible sample types encountered for binary operator";
-        let (op, left, right) = (GoQuoted(op.text()), kind(left), kind(right));
+        let op = GoQuoted(op.text());
+        let left = kind(left);
+        let right = kind(right);
         self.inform(text, span, &format!("{message} {op}: {left} {} {right}", op.0));
     }
 }

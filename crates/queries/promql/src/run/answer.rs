@@ -54,7 +54,9 @@ impl BatchSink for AnswerSink {
 
 /// Adds the series of the next steps to `all`. Both are sorted by labels. Returns the bytes of the labels that `all` had already.
 fn append_points(all: &mut Vec<MetricSeries>, later: Vec<MetricSeries>) -> u64 {
-    let (known_count, mut at, mut freed_bytes) = (all.len(), 0, 0);
+    let known_count = all.len();
+    let mut at = 0;
+    let mut freed_bytes = 0;
     for series in later {
         at += all[at..known_count].partition_point(|known| known.labels < series.labels);
         match all[..known_count].get_mut(at).filter(|known| known.labels == series.labels) {

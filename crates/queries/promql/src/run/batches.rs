@@ -90,7 +90,8 @@ impl QueryRun<'_> {
         mut sink: S,
     ) -> BoxFuture<'s, Result<(S, SampleCounts), Failure>> {
         Box::pin(async move {
-            let (all, mut counts) = (evaluation.steps, SampleCounts::default());
+            let all = evaluation.steps;
+            let mut counts = SampleCounts::default();
             let plan = plan_expr(evaluation, &self.query, RangeCalls::Scanned).map_err(Failure::Final)?;
             let window_ns = plan.longest_window_ns();
             if all.end_ns.saturating_sub(all.start_ns).saturating_add(window_ns) > FIRST_BATCH_NS
@@ -229,7 +230,8 @@ impl QueryRun<'_> {
         let leaves = input.heavy_leaves(&evaluation, self.part_points, self.fetcher.pool).await?;
         self.compute_time += started.elapsed();
         let evaluate = move || {
-            let (evaluator, data) = (input.evaluator(&evaluation)?.with_leaves(leaves), &input.data);
+            let evaluator = input.evaluator(&evaluation)?.with_leaves(leaves);
+            let data = &input.data;
             let value = evaluator.evaluate(&evaluation)?;
             let points = data.sample_bytes() + evaluator.largest_result_bytes();
             let bytes = BatchBytes { labels: data.label_bytes(), points };

@@ -16,7 +16,8 @@ impl Evaluator<'_> {
     /// # Errors
     /// [`base::ErrorKind::Invalid`] if series do not match one to one where they must.
     pub fn binary(&self, binary: &Binary, steps: &Steps) -> Result<Operand> {
-        let (left, right) = (self.eval(&binary.left, steps)?, self.eval(&binary.right, steps)?);
+        let left = self.eval(&binary.left, steps)?;
+        let right = self.eval(&binary.right, steps)?;
         match (left, right) {
             (Operand::Scalar(a), Operand::Scalar(b)) => {
                 let combine = |(a, b)| {

@@ -71,7 +71,8 @@ impl Evaluator<'_> {
     }
 
     fn min_or_max(&self, call: &Call, steps: &Steps) -> Result<Operand> {
-        let (a, b) = (self.scalar(argument(call, 0)?, steps)?, self.scalar(argument(call, 1)?, steps)?);
+        let a = self.scalar(argument(call, 0)?, steps)?;
+        let b = self.scalar(argument(call, 1)?, steps)?;
         let largest = call.function == Function::MaxOf;
         let choose = |(a, b): (f64, f64)| if largest { go::max(a, b) } else { go::min(a, b) };
         Ok(Operand::Scalar(a.into_iter().zip(b).map(choose).collect()))
@@ -120,7 +121,8 @@ impl Evaluator<'_> {
             let first = argument_at(0, step);
             Some(Value::Float(match call.function {
                 Function::Clamp => {
-                    let (min, max) = (first?, argument_at(1, step)?);
+                    let min = first?;
+                    let max = argument_at(1, step)?;
                     if max < min {
                         return None;
                     }

@@ -114,7 +114,8 @@ impl<'a> Evaluator<'a> {
 
     /// Wraps `value` in a [`Leaf`] with the evaluator's annotations, sample counts and memory lease.
     pub fn into_leaf<V>(self, value: V) -> Leaf<V> {
-        let (points, lease) = (self.samples.get() - self.data.samples(), self.memory.into_lease());
+        let points = self.samples.get() - self.data.samples();
+        let lease = self.memory.into_lease();
         Leaf {
             value,
             annotations: self.annotations.into_inner(),

@@ -160,8 +160,8 @@ impl SeriesFetcher<'_> {
     /// Makes one pass over the scan's range. Between slices, the samples collected so far are pruned again,
     /// unless downsampled data has been found.
     async fn collect(&mut self, pass: ScanPass<'_>, pruning: Option<Pruning>) -> Result<SeriesCollector> {
-        let (scan, mut collector) =
-            (pass.scan, SeriesCollector::new(pruning, self.samples_max, &self.budget)?);
+        let scan = pass.scan;
+        let mut collector = SeriesCollector::new(pruning, self.samples_max, &self.budget)?;
         for slice in if self.is_sliced { slices(scan.range) } else { vec![scan.range] } {
             self.read_range(pass, slice, &mut collector).await?;
             if self.misses_segments(pass) {
@@ -188,7 +188,9 @@ impl SeriesFetcher<'_> {
         for tenant in tenants {
             let Some(matchers) = tenant_matchers(tenants, tenant, &scan.matchers) else { continue };
             let runs = self.select_floats(tenant, matchers, range, reads_segments);
-            let (pool, scan_stats, pruning) = (self.pool, self.scan_stats.clone(), collector.pruning.clone());
+            let pool = self.pool;
+            let scan_stats = self.scan_stats.clone();
+            let pruning = collector.pruning.clone();
             // Several groups are decoded on the pool at the same time.
             let decoded = group_ready(runs).map(|runs| {
                 // The store reports a downsampled period before it returns its runs.
@@ -281,7 +283,8 @@ fn slices(range: TimeRange) -> Vec<TimeRange> {
 fn group_ready(runs: RunStream) -> impl futures_util::Stream<Item = Vec<Result<Run>>> + Send {
     futures_util::stream::unfold(runs.fuse(), |mut runs| async move {
         let mut next = runs.next().await;
-        let (mut group, mut samples) = (Vec::new(), 0);
+        let mut group = Vec::new();
+        let mut samples = 0;
         while let Some(run) = next.take() {
             samples += run.as_ref().map_or(0, |run| job_samples(&run.rows));
             group.push(run);

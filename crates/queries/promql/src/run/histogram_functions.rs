@@ -86,7 +86,8 @@ impl Evaluator<'_> {
                 estimate.value
             },
             |step, histogram, annotate| {
-                let (q, value) = (quantile_at(step), bucket::native_quantile(quantile_at(step), histogram));
+                let q = quantile_at(step);
+                let value = bucket::native_quantile(quantile_at(step), histogram);
                 if (0.0..=1.0).contains(&q) && bucket::has_nan_observations(histogram) {
                     annotate(if value.is_nan() {
                         Annotation::QuantileIsNan
@@ -111,14 +112,16 @@ impl Evaluator<'_> {
         let [lower, upper, inner] = call.args.as_slice() else {
             return Err(Error::bug("arguments are missing"));
         };
-        let (lower, upper) = (self.scalar(lower, steps)?, self.scalar(upper, steps)?);
+        let lower = self.scalar(lower, steps)?;
+        let upper = self.scalar(upper, steps)?;
         let at = |bounds: &[f64], step: u32| bounds.get(step as usize).copied().unwrap_or(f64::NAN);
         let series = self.map_histograms(
             inner,
             steps,
             |step, classic| bucket::fraction(at(&lower, step), at(&upper, step), classic),
             |step, histogram, annotate| {
-                let (lower, upper) = (at(&lower, step), at(&upper, step));
+                let lower = at(&lower, step);
+                let upper = at(&upper, step);
                 if lower < upper && bucket::has_nan_observations(histogram) {
                     annotate(Annotation::FractionWithoutNan);
                 }
@@ -178,7 +181,8 @@ impl Evaluator<'_> {
             let le = one.labels.get(BUCKET_LABEL).unwrap_or("");
             let Ok(upper) = go::parse_float(le) else {
                 let name = one.labels.get(METRIC_NAME).unwrap_or("");
-                let (label, le) = (GoQuoted(BUCKET_LABEL), GoQuoted(le));
+                let label = GoQuoted(BUCKET_LABEL);
+                let le = GoQuoted(le);
                 let message = format!("bucket label {label} is missing or has a malformed value of {le}");
                 self.warn(inner.span(), &format!("{message}{}", for_metric(name)));
                 continue;

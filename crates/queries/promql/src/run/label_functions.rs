@@ -128,7 +128,8 @@ impl Evaluator<'_> {
             let descending = call.function == Function::SortDesc;
             let order = |a: f64, b: f64| if descending { b.total_cmp(&a) } else { a.total_cmp(&b) };
             series.sort_by(|a, b| {
-                let (x, y) = (value(a).unwrap_or(f64::NAN), value(b).unwrap_or(f64::NAN));
+                let x = value(a).unwrap_or(f64::NAN);
+                let y = value(b).unwrap_or(f64::NAN);
                 nan_last(x, y, order).then_with(|| a.labels.cmp(&b.labels))
             });
         }
@@ -175,12 +176,15 @@ fn check_name(name: &str, what: &str) -> Result<()> {
 
 /// Compares strings with runs of digits as numbers: `a2` comes before `a10`.
 fn natural_order(a: &str, b: &str) -> Ordering {
-    let (mut a, mut b) = (a, b);
+    let mut a = a;
+    let mut b = b;
     while let (Some(x), Some(y)) = (a.chars().next(), b.chars().next()) {
         if x.is_ascii_digit() && y.is_ascii_digit() {
             let digits = |text: &str| text.find(|c: char| !c.is_ascii_digit()).unwrap_or(text.len());
-            let ((number_a, rest_a), (number_b, rest_b)) = (a.split_at(digits(a)), b.split_at(digits(b)));
-            let (trim_a, trim_b) = (number_a.trim_start_matches('0'), number_b.trim_start_matches('0'));
+            let (number_a, rest_a) = a.split_at(digits(a));
+            let (number_b, rest_b) = b.split_at(digits(b));
+            let trim_a = number_a.trim_start_matches('0');
+            let trim_b = number_b.trim_start_matches('0');
             // Comparing by length and then by text orders numbers of any size without parsing them.
             let order = trim_a.len().cmp(&trim_b.len()).then_with(|| trim_a.cmp(trim_b));
             if order != Ordering::Equal {

@@ -74,13 +74,15 @@ impl BatchInput {
         pool: &Pool,
     ) -> Result<Vec<(NodeId, Leaf<Vec<Series>>)>> {
         let series_points = SERIES_POINTS + u64::from(evaluation.steps.count());
-        let (mut leaves, mut results) = (Vec::new(), Vec::new());
+        let mut leaves = Vec::new();
+        let mut results = Vec::new();
         if self.data.samples() + self.data.series_count() * series_points >= 2 * part_points {
             find_leaves(&evaluation.expr, evaluation, &self.data, &mut leaves);
         }
         let mut held_bytes = 0;
         for (node, leaf) in leaves {
-            let (input, divided) = (self.clone(), leaf.clone());
+            let input = self.clone();
+            let divided = leaf.clone();
             let divide = move || {
                 let is_worthwhile = input.is_worth_dividing(&divided, part_points, held_bytes)?;
                 is_worthwhile.then(|| input.divide(&divided, part_points)).transpose()
@@ -120,7 +122,9 @@ impl BatchInput {
         // Pairs of a group index and a series index.
         let mut ordered: Vec<(u32, u32)> = groups.zip(0..).collect();
         ordered.sort_unstable();
-        let (mut parts, mut points, mut unpacked_bytes) = (Vec::<Vec<u32>>::new(), 0, 0);
+        let mut parts = Vec::<Vec<u32>>::new();
+        let mut points = 0;
+        let mut unpacked_bytes = 0;
         for (_, position) in ordered {
             let one = &series[position as usize];
             match parts.last_mut() {
@@ -145,7 +149,8 @@ impl BatchInput {
         // Two jobs per thread keep one job queued, so that no thread idles while this task wakes up.
         let jobs_max = if further_threads.is_some() { 2 * pool.threads() } else { 1 };
         let start = |positions: Vec<u32>| {
-            let (input, leaf) = (self.clone(), leaf.clone());
+            let input = self.clone();
+            let leaf = leaf.clone();
             pool.run(move || input.evaluate_part(&leaf, &positions))
         };
         // Every part evaluates the scalar arguments, but their points must count only once towards the sample

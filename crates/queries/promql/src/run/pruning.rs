@@ -111,7 +111,8 @@ impl Pruning {
         let ts_ns: Vec<i64> = samples.iter().map(|sample| sample.0).collect();
         let mut breaks = day_cuts(&ts_ns)?;
         breaks.extend((1..samples.len()).filter(|at| !continues(&samples[at - 1].1, &samples[*at].1)));
-        let (panes, mut kept) = (self.positions_of_panes(&ts_ns), Vec::new());
+        let panes = self.positions_of_panes(&ts_ns);
+        let mut kept = Vec::new();
         // Breaks outside the windows stay, too, because reset hints are derived from neighbouring samples.
         self.add_ends_and_breaks(&panes, &breaks, &mut kept);
         let keeps_panes = [Need::All, Need::Sum, Need::Changes].into_iter().any(|need| self.needs(need));
@@ -138,7 +139,8 @@ impl Pruning {
     /// Returns the range of sample positions for each pane that has samples and lies in a window.
     fn positions_of_panes(&self, ts_ns: &[i64]) -> Vec<Range<usize>> {
         let mut panes = self.panes.get_or_init(|| panes_of(&self.windows)).as_slice();
-        let (mut positions, mut start) = (Vec::new(), 0);
+        let mut positions = Vec::new();
+        let mut start = 0;
         while let Some(first_ns) = ts_ns.get(start) {
             panes = &panes[leading_count(panes, |pane| pane.end_ns < *first_ns)..];
             let Some(pane) = panes.first() else { break };
@@ -154,7 +156,8 @@ impl Pruning {
     /// Adds the index of each float that must be kept together with its predecessor. This includes staleness markers, so that the first and
     /// last real values are kept too.
     fn add_float_breaks(&self, values: &[f64], breaks: &mut Vec<usize>) {
-        let (has_resets, has_changes) = (self.needs(Need::Resets), self.needs(Need::Changes));
+        let has_resets = self.needs(Need::Resets);
+        let has_changes = self.needs(Need::Changes);
         let is_ordinary = |value: f64| value.abs() < OMITTED_FLOAT_MAX;
         if has_resets && !has_changes && !self.needs(Need::Sum) {
             return add_breaks(values, |before, value| value >= before, breaks);
@@ -194,13 +197,15 @@ impl Pruning {
         let mut omitted = Vec::with_capacity(panes.len());
         let mut panes = panes.iter().peekable();
         for pair in kept.windows(2) {
-            let (one, next) = (pair[0], pair[1]);
+            let one = pair[0];
+            let next = pair[1];
             while panes.next_if(|pane| pane.end <= next).is_some() {}
             // Samples are summarised only if both kept neighbours lie in the same pane.
             if panes.peek().is_none_or(|pane| one < pane.start) {
                 continue;
             }
-            let (mut count, mut total) = ((next - one - 1) as u32, sum(one + 1..next));
+            let mut count = (next - one - 1) as u32;
+            let mut total = sum(one + 1..next);
             // Fold in the summaries that earlier pruning left in this gap.
             while let Some((_, before)) = earlier.first().filter(|before| before.0 < ts_ns[next]) {
                 count = count.saturating_add(before.count);

@@ -88,7 +88,9 @@ impl Evaluator<'_> {
             scratch: RefCell::default(),
         };
         let is_counter = matches!(function, Function::Rate | Function::Increase);
-        let (mut points, mut found, mut last_name) = (Vec::new(), Vec::new(), None);
+        let mut points = Vec::new();
+        let mut found = Vec::new();
+        let mut last_name = None;
         let keeps_name = matches!(function, Function::LastOverTime | Function::FirstOverTime);
         for series in self.own_series(vector.series) {
             check_cancelled()?;
@@ -216,8 +218,8 @@ impl RangeFunction<'_> {
 
     /// Fills in `rate` or `increase` for windows that have too few samples but end inside a segment, whose slope is known.
     fn add_segment_rates(&self, samples: &Samples, ends_ns: &[i64], points: &mut Vec<(u32, Value)>) {
-        let (known, seconds) =
-            (points.len(), if self.function == Function::Rate { 1.0 } else { self.range_seconds });
+        let known = points.len();
+        let seconds = if self.function == Function::Rate { 1.0 } else { self.range_seconds };
         for (step, end_ns) in (0u32..).zip(ends_ns) {
             let is_missing = points[..known].binary_search_by_key(&step, |point| point.0).is_err();
             let rate = samples.segment_rate(*end_ns).filter(|_| is_missing);

@@ -122,7 +122,8 @@ impl Restoration {
             for portion in self.portions(&segment, needs_each) {
                 // The omitted values lie on a line, so their sum is the mean of the first and the last times
                 // their count.
-                let (first, last) = (portion.head.end, portion.tail.start - 1);
+                let first = portion.head.end;
+                let last = portion.tail.start - 1;
                 let sum = f64::midpoint(value(first), value(last)) * f64::from(portion.omitted_count());
                 restored.add(&segment, portion, sum, 0, |number| Some(value(number)))?;
             }
@@ -182,9 +183,11 @@ impl Restoration {
             .pruning
             .iter()
             .flat_map(|pruning| pruning.panes_in_windows(segment.start_ns, segment.end_ns));
-        let (needs_each, needs_last_two) = (needs_each || self.needs(Need::All), self.needs(Need::LastTwo));
+        let needs_each = needs_each || self.needs(Need::All);
+        let needs_last_two = self.needs(Need::LastTwo);
         panes.chain(whole).filter_map(move |(before_ns, end_ns)| {
-            let (first, end) = (segment.count_until(before_ns) + 1, segment.count_until(end_ns) + 1);
+            let first = segment.count_until(before_ns) + 1;
+            let end = segment.count_until(end_ns) + 1;
             // If a stored end of the segment lies in this pane, it normally serves as the first or last
             // sample, and none is created for that side.
             let head_count = u32::from(segment.start_ns <= before_ns);

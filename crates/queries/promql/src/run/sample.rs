@@ -209,7 +209,8 @@ impl Samples {
         let mut histograms = MovingSlice { samples: &self.histograms, start: 0, end: 0 };
         let mut omitted = MovingSlice { samples: &self.omitted, start: 0, end: 0 };
         ends_ns.iter().map(move |end_ns| {
-            let (before_ns, end_ns) = (end_ns.saturating_sub(range_ns), *end_ns);
+            let before_ns = end_ns.saturating_sub(range_ns);
+            let end_ns = *end_ns;
             Window {
                 floats: floats.advance(before_ns, end_ns),
                 histograms: histograms.advance(before_ns, end_ns),
@@ -289,7 +290,8 @@ impl Samples {
     /// the range.
     pub fn extended_window(&self, before_ns: i64, end_ns: i64, extension_ns: (i64, i64)) -> Window<'_> {
         let window = self.with_neighbours(before_ns, end_ns, extension_ns);
-        let (floats, histograms) = (window.floats, window.histograms);
+        let floats = window.floats;
+        let histograms = window.histograms;
         let first_ns = [floats.first().map(|sample| sample.0), histograms.first().map(|sample| sample.0)];
         let last_ns = [floats.last().map(|sample| sample.0), histograms.last().map(|sample| sample.0)];
         let starts_before_end = first_ns.into_iter().flatten().any(|first_ns| first_ns <= end_ns);
@@ -307,8 +309,8 @@ impl Samples {
     }
 
     fn with_neighbours(&self, before_ns: i64, end_ns: i64, extension_ns: (i64, i64)) -> Window<'_> {
-        let (first_ns, last_ns) =
-            (before_ns.saturating_sub(extension_ns.0), end_ns.saturating_add(extension_ns.1));
+        let first_ns = before_ns.saturating_sub(extension_ns.0);
+        let last_ns = end_ns.saturating_add(extension_ns.1);
         let reachable = self.window(first_ns, last_ns);
         let mut floats = trim_to_neighbours(reachable.floats, before_ns, end_ns);
         let mut histograms = trim_to_neighbours(reachable.histograms, before_ns, end_ns);

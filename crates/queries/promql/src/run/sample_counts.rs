@@ -65,7 +65,8 @@ impl SampleCounts {
     pub(super) fn add_window(&mut self, step: u32, window: &Window<'_>, before_ns: i64) {
         let new_floats = window.floats.iter().rev().take_while(|sample| sample.0 > before_ns).count() as u64;
         let histograms = window.histograms.iter().rev().map(|sample| (sample.0, sample.1.sample_count()));
-        let (mut all, mut new) = (window.floats.len() as u64, new_floats);
+        let mut all = window.floats.len() as u64;
+        let mut new = new_floats;
         for (ts_ns, count) in histograms {
             all += count;
             new += if ts_ns > before_ns { count } else { 0 };

@@ -196,7 +196,8 @@ impl Evaluator<'_> {
         let extension_ns = extension_ns(selector, self.query);
         let times = self.selector_times(&selector.modifiers, steps)?;
         let (Some(first), Some(last)) = (times.first(), times.last()) else { return Ok(Vec::new()) };
-        let (before_ns, end_ns) = (first.saturating_sub(extension_ns.0), last.saturating_add(extension_ns.1));
+        let before_ns = first.saturating_sub(extension_ns.0);
+        let end_ns = last.saturating_add(extension_ns.1);
         let mut smoothed = Vec::new();
         for one in self.data.series(&selector.matchers, before_ns, end_ns)? {
             check_cancelled()?;
@@ -207,8 +208,8 @@ impl Evaluator<'_> {
             };
             let samples = one.samples_without_markers();
             let samples = (0u32..).zip(&times).filter_map(|(step, ts_ns)| {
-                let (before_ns, end_ns) =
-                    (ts_ns.saturating_sub(extension_ns.0), ts_ns.saturating_add(extension_ns.1));
+                let before_ns = ts_ns.saturating_sub(extension_ns.0);
+                let end_ns = ts_ns.saturating_add(extension_ns.1);
                 if !range::check_single_kind(samples.window(before_ns, end_ns), &mut annotate) {
                     return None;
                 }

@@ -47,7 +47,8 @@ impl SeriesCollector {
     /// # Errors
     /// Errors of [`ByteBudget::lease`].
     pub fn new(pruning: Option<Pruning>, samples_max: u64, budget: &ByteBudget) -> Result<Self> {
-        let (series, pruning) = (IndexMap::default(), pruning.map(Arc::new));
+        let series = IndexMap::default();
+        let pruning = pruning.map(Arc::new);
         Ok(Self { series, pruning, samples: 0, samples_max, label_bytes: 0, lease: budget.lease(0)? })
     }
 
@@ -56,7 +57,8 @@ impl SeriesCollector {
     /// # Errors
     /// [`base::ErrorKind::Limit`] for too many samples or bytes.
     pub fn add(&mut self, runs: impl Iterator<Item = (SeriesKey, ReadSamples)>) -> Result<()> {
-        let (mut sample_bytes, mut label_bytes) = (0, 0);
+        let mut sample_bytes = 0;
+        let mut label_bytes = 0;
         for (key, samples) in runs.filter(|(_, samples)| samples.count() > 0) {
             self.samples += samples.count();
             sample_bytes += samples.held_bytes();
@@ -81,7 +83,8 @@ impl SeriesCollector {
     /// [`base::ErrorKind::Limit`] if a series cannot be unpacked; the error of a cancelled query.
     pub fn prune_again(&mut self) -> Result<()> {
         let Some(pruning) = self.pruning.clone() else { return Ok(()) };
-        let (mut count, mut bytes) = (0, self.label_bytes);
+        let mut count = 0;
+        let mut bytes = self.label_bytes;
         self.reserve_unpacked()?;
         for samples in self.series.values_mut() {
             check_cancelled()?;

@@ -37,7 +37,8 @@ impl<S: Copy> GroupStates<S> {
             drop(self.states.splice(0..0, missing));
             self.first = first;
         }
-        let (from, to) = ((first - self.first) as usize, (last - self.first) as usize + 1);
+        let from = (first - self.first) as usize;
+        let to = (last - self.first) as usize + 1;
         if to > self.states.len() {
             self.states.resize(to, None);
         }
@@ -228,7 +229,8 @@ impl Evaluator<'_> {
             let position = index.position(labels.as_ref());
             if position == groups.len() {
                 // `labels` is a placeholder until the group's labels are taken from `index` below.
-                let (labels, first_series) = (labels.clone(), labels.clone());
+                let first_series = labels.clone();
+                let labels = labels.clone();
                 groups.push(GroupStates {
                     labels,
                     first_series,

@@ -31,7 +31,9 @@ impl NumberScan {
             (Some(c), false) => c.is_ascii_digit(),
             (None, _) => false,
         };
-        let (mut at, mut point, mut exponent) = (if hexadecimal { 2 } else { 0 }, false, false);
+        let mut at = if hexadecimal { 2 } else { 0 };
+        let mut point = false;
+        let mut exponent = false;
         let malformed = |len: usize| Self { len: len.min(text.len()), is_well_formed: false };
         loop {
             let next = bytes.get(at + 1).copied();

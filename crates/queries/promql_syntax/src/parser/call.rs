@@ -87,7 +87,8 @@ impl Parser<'_> {
     /// Reads a list of arguments. Also returns the largest depth of their trees.
     fn arguments(&mut self) -> Result<(Vec<Expr>, usize)> {
         self.expect(Word::OpenParen)?;
-        let (mut args, mut deepest) = (Vec::new(), 0);
+        let mut args = Vec::new();
+        let mut deepest = 0;
         if self.accept(Word::CloseParen)? {
             return Ok((args, deepest));
         }

@@ -31,7 +31,8 @@ impl Operators for Expressions<'_, '_> {
         let matching = self.0.matching()?;
         let right = self.0.nested(|parser| pratt::parse(&mut Expressions(parser), min_power))?;
         let depth = self.0.depth(left.depth, right.depth)?;
-        let (left, right) = (left.expr, right.expr);
+        let left = left.expr;
+        let right = right.expr;
         let binary = Binary { op, left, right, return_bool, matching: Some(matching), op_span };
         Ok(ParsedExpr { expr: Expr::Binary(Box::new(binary)), depth })
     }

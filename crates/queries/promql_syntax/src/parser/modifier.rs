@@ -60,7 +60,8 @@ impl Parser<'_> {
     /// Reads the rest of `[30m:1m]` after the colon.
     fn subquery(&mut self, operand: ParsedExpr, range: Duration) -> Result<ParsedExpr> {
         const STEP: &str = "number, duration, step(), range(), or \"]\"";
-        let (mut step, mut depth) = (None, operand.depth);
+        let mut step = None;
+        let mut depth = operand.depth;
         if !self.next_is(Word::CloseBracket)? {
             let (duration, step_depth) =
                 self.in_context("subquery selector", STEP, Self::positive_duration)?;
@@ -78,7 +79,8 @@ impl Parser<'_> {
     fn offset(&mut self, mut operand: ParsedExpr) -> Result<ParsedExpr> {
         self.next()?;
         let (offset, offset_depth) = self.in_context("offset", DURATION, Self::offset_duration)?;
-        let (at, last) = (operand.expr.span(), self.last);
+        let at = operand.expr.span();
+        let last = self.last;
         let Some((modifiers, span)) = modifiers(&mut operand.expr) else {
             let message = "offset modifier must be preceded by an instant vector selector or range \
                            vector selector or a subquery";
@@ -142,7 +144,8 @@ impl Parser<'_> {
         extended_range: ExtendedRange,
     ) -> Result<ParsedExpr> {
         self.next()?;
-        let (operand_span, word) = (operand.expr.span(), extended_range.text());
+        let operand_span = operand.expr.span();
+        let word = extended_range.text();
         let selector: &mut Selector = match &mut operand.expr {
             Expr::Selector(selector) => selector,
             Expr::Range(range) => &mut range.selector,

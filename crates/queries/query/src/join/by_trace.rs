@@ -34,7 +34,8 @@ impl Stores {
         tested: Option<&TestedTraces>,
         scope: &JoinScope<'_>,
     ) -> Result<Keys> {
-        let (engine, mut sampled) = (self.traces_within(scope), Vec::new());
+        let engine = self.traces_within(scope);
+        let mut sampled = Vec::new();
         if let Some(tested) = tested
             && let Some(exact) = engine.matching_traces(spans.clone(), near, &tested.ids, scope).await?
         {
@@ -64,14 +65,16 @@ impl Stores {
         scope: &JoinScope<'_>,
         mut keys: Keys,
     ) -> Result<Keys> {
-        let (near, now_ns) = (join.query.range(range), self.clock.now_ns());
+        let near = join.query.range(range);
+        let now_ns = self.clock.now_ns();
         let stored = TimeRange::new(
             clip_to_lookback(scope.limits, i64::MIN, now_ns, now_ns).unwrap_or(now_ns),
             now_ns,
         );
         let readable = near.widened(range.length_ns().max(DISTANCE_NS_MIN));
         let (extents, _lease) = self.extents_of_unmatched(tested, &keys, scope).await?;
-        let (mut found, mut unread) = (Vec::new(), Vec::new());
+        let mut found = Vec::new();
+        let mut unread = Vec::new();
         // Search before and after the margin. `parts` holds, for each unmatched trace, the time on this side
         // in which it may have lines.
         for side in Side::both(range, near).iter().filter_map(|side| side.times.intersection(stored)) {

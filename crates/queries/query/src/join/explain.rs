@@ -84,7 +84,8 @@ impl Stores {
         scope: &JoinScope<'_>,
     ) -> Result<Vec<ExplainedLeaf>> {
         waiting.reverse();
-        let (mut all, mut direct_count) = (Vec::new(), waiting.len());
+        let mut all = Vec::new();
+        let mut direct_count = waiting.len();
         while let Some(need) = waiting.pop() {
             let (query, outer, steps, purpose) = match need {
                 JoinedInput::Series(query, steps) => {
@@ -94,7 +95,8 @@ impl Stores {
                     let range = query.range(outer);
                     let purpose = if query.is_by_trace { "trace ids" } else { "values" };
                     // The step does not affect what is read, and a single step is within any limit on the number of steps.
-                    let (start_ns, end_ns) = (range.start_ns, range.end_ns.saturating_sub(1));
+                    let start_ns = range.start_ns;
+                    let end_ns = range.end_ns.saturating_sub(1);
                     let step_ns = end_ns.saturating_sub(start_ns).max(1);
                     (query, outer, Steps { start_ns, end_ns, step_ns }, purpose)
                 }
@@ -145,7 +147,8 @@ impl Stores {
         steps: Steps,
         scope: &JoinScope<'_>,
     ) -> Result<(Vec<ExplainedLeaf>, Vec<JoinedInput>)> {
-        let (plan, mut leaves) = (promql::plan::plan(&metric_query(text, steps, scope)?)?, Vec::new());
+        let plan = promql::plan::plan(&metric_query(text, steps, scope)?)?;
+        let mut leaves = Vec::new();
         for scan in plan.scans {
             let mut estimate = Estimate::default();
             for tenant in scope.tenants {
@@ -154,7 +157,8 @@ impl Stores {
                 estimate.add(&self.stores.metrics.estimate(selection).await?, false);
             }
             let matchers: Vec<String> = scan.matchers.iter().map(ToString::to_string).collect();
-            let (selector, work) = (format!("{{{}}}", matchers.join(", ")), scope.tenants.len() as u64);
+            let selector = format!("{{{}}}", matchers.join(", "));
+            let work = scope.tenants.len() as u64;
             leaves.push(leaf(selector, scan.range, "samples", (work, estimate)));
         }
         Ok((
@@ -176,8 +180,8 @@ impl Stores {
                 traceql::run::aggregates(expr).into_iter().map(|aggregate| &aggregate.spans).collect()
             }
         };
-        let (range, mut leaves) =
-            (TimeRange::new(steps.start_ns, steps.end_ns.saturating_add(1)), Vec::new());
+        let range = TimeRange::new(steps.start_ns, steps.end_ns.saturating_add(1));
+        let mut leaves = Vec::new();
         for pipeline in pipelines {
             let work = self.traces().estimate(pipeline, range, scope.tenants, scope.limits).await?;
             let reads = "columns of spans; whole traces only if a condition concerns several spans";
@@ -251,6 +255,7 @@ fn leaf(
     (selections, estimate): (u64, Estimate),
 ) -> ExplainedLeaf {
     let TimeRange { start_ns, end_ns } = range;
-    let (text, reads) = (selector.clone(), reads.to_owned());
+    let text = selector.clone();
+    let reads = reads.to_owned();
     ExplainedLeaf { text, selector, start_ns, end_ns, stages: Vec::new(), reads, selections, estimate }
 }

@@ -25,7 +25,8 @@ const STEPS_MAX: i64 = 2_500_000;
 /// # Errors
 /// Syntax errors of `query`; [`base::ErrorKind::Limit`] for too many steps.
 pub(super) fn steps(query: &JoinedQuery, range: TimeRange, scope: &JoinScope<'_>) -> Result<Steps> {
-    let (length_ns, end_ns) = (range.length_ns().max(1), range.end_ns.saturating_sub(1));
+    let length_ns = range.length_ns().max(1);
+    let end_ns = range.end_ns.saturating_sub(1);
     let at_end = Steps { start_ns: end_ns, end_ns, step_ns: STEP_NS };
     let step_ns = shortest_window_ns(query, at_end, scope)?.clamp(MS_NS, STEP_NS);
     if length_ns / step_ns > STEPS_MAX {

@@ -45,7 +45,8 @@ fn value(kind: usize, notation: u8, number: u8) -> String {
 fn store(kind: usize, pages: &[PageOfValues]) -> Arc<PageStore> {
     let mut store = PageStore::new();
     for (page, (least, notations, is_logfmt, odd_form)) in pages.iter().enumerate() {
-        let (pod, hiding) = (page.to_string(), value(kind, 0, 7));
+        let pod = page.to_string();
+        let hiding = value(kind, 0, 7);
         let labels = [("app", "x"), ("pod", &pod), ("v", &hiding)];
         let stream = Stream::new(Labels::from_pairs(labels.into_iter().take(2 + usize::from(page == 5))));
         let line = |at: u8| {

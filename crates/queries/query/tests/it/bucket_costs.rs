@@ -43,7 +43,8 @@ fn config(folder: &Path) -> Config {
 
 async fn open(config: Config, bucket: Bucket) -> Arc<Store> {
     let limits = Limits { per_stream_rate_limit_burst: ByteSize(1 << 40), ..Limits::default() }.fixed();
-    let (config, clock) = (Arc::new(config), Clock::manual(END_NS));
+    let config = Arc::new(config);
+    let clock = Clock::manual(END_NS);
     let shared = SharedResources::new(config, bucket, limits, clock, Registry::default(), Pool::inline());
     let store = Store::open(Signal::Line, shared).await.unwrap();
     store.started().await.unwrap();
@@ -76,7 +77,8 @@ fn batch(hour: i64) -> Batch {
 
 /// Runs `query` in a process with an empty disk cache.
 async fn first_query(bucket: &Bucket, query: &str) -> [u64; 3] {
-    let (folder, registry) = (tempfile::tempdir().unwrap(), Registry::default());
+    let folder = tempfile::tempdir().unwrap();
+    let registry = Registry::default();
     let mut config = config(folder.path());
     config.trefoil.cache_size = ByteSize(1 << 30);
     // The memory of the host must not decide how far a scan reads ahead.
@@ -113,7 +115,8 @@ async fn first_query(bucket: &Bucket, query: &str) -> [u64; 3] {
 
 #[tokio::test]
 async fn queries_over_a_bucket_keep_their_budgets() {
-    let (folder, bucket) = (tempfile::tempdir().unwrap(), Bucket::memory());
+    let folder = tempfile::tempdir().unwrap();
+    let bucket = Bucket::memory();
     let store = open(config(folder.path()), bucket.clone()).await;
     for hour in 0..HOURS {
         assert_eq!(store.append(batch(hour)).await.unwrap().rejected, []);

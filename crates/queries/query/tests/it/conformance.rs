@@ -40,7 +40,8 @@ fn dump(folder: &Path) -> (Vec<Value>, Vec<Value>) {
     let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/it/conformance/dump.py");
     let output = testkit::python().arg(script).arg(folder).output().expect("Python starts");
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
-    let (mut rows, mut calls) = (Vec::new(), Vec::new());
+    let mut rows = Vec::new();
+    let mut calls = Vec::new();
     for line in String::from_utf8_lossy(&output.stdout).lines() {
         let mut item: Value = serde_json::from_str(line).expect("a line of JSON");
         match item.get_mut("row").map(Value::take) {
@@ -106,7 +107,8 @@ enum Request {
 fn request(call: &Value) -> Option<Request> {
     let tenants: Option<Vec<Tenant>> =
         call["tenant"].as_str()?.split('|').map(|tenant| Tenant::new(tenant).ok()).collect();
-    let (tenants, query) = (tenants?, call["params"]["query"].as_str()?.to_owned());
+    let tenants = tenants?;
+    let query = call["params"]["query"].as_str()?.to_owned();
     let now_ns = Clock::System.now_ns();
     if call["path"] == "query" {
         return Some(Request::Instant(InstantQuery {
@@ -117,7 +119,8 @@ fn request(call: &Value) -> Option<Request> {
             now_ns,
         }));
     }
-    let (start_ns, end_ns) = (ns(call, "start")?, ns(call, "end")?);
+    let start_ns = ns(call, "start")?;
+    let end_ns = ns(call, "end")?;
     let param = |name: &str| call["params"][name].as_str().filter(|text| !text.is_empty());
     let default_step = ((end_ns - start_ns) / 1_000_000_000 / 250).max(1) * 1_000_000_000;
     let direction = match param("direction").unwrap_or("backward").to_ascii_lowercase().as_str() {
@@ -153,7 +156,8 @@ fn answers_equal_those_of_loki() {
         None => store,
     };
     let engine = LogEngine::new(Arc::new(store), Pool::new(0).expect("threads"));
-    let (mut compared, mut differences) = (0, Vec::new());
+    let mut compared = 0;
+    let mut differences = Vec::new();
     for call in &calls {
         let Some(request) = request(call) else { continue };
         let limits = limits_of(call["tenant"].as_str().unwrap_or(""));

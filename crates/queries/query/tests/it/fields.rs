@@ -112,8 +112,8 @@ fn the_prefilter_reads_only_matching_lines_whole() {
     let lines = lines.into_iter().map(|line| (line, Labels::default()));
     let store = store(&[lines.collect()]);
     let rare = r#"{app="x"} | json | status > 200"#;
-    let ((prefiltered, few_bytes), (complete, all_bytes)) =
-        (first_lines(&store, rare, 10, false), first_lines(&store, rare, 10, true));
+    let (prefiltered, few_bytes) = first_lines(&store, rare, 10, false);
+    let (complete, all_bytes) = first_lines(&store, rare, 10, true);
     assert_eq!(prefiltered, complete);
     assert!(prefiltered.contains("/a/399"), "{prefiltered}");
     assert!(few_bytes * 2 < all_bytes, "{few_bytes} bytes of {all_bytes}");
@@ -137,7 +137,8 @@ fn the_prefilter_finds_the_same_lines_if_it_starts_again() {
         store.add(vec![(Arc::new(Stream::new(labels)), RowColumns::from_rows(rows))]).unwrap();
     }
     // With a comparison of numbers, the store would return too few rows for a restart.
-    let (store, query) = (Arc::new(store), r#"{app="x"} | json | status =~ "5..""#);
+    let store = Arc::new(store);
+    let query = r#"{app="x"} | json | status =~ "5..""#;
     for limit in [10, 11] {
         let before = store.selections.load(Ordering::Relaxed);
         let prefiltered = first_lines(&store, query, limit, false).0;
@@ -150,8 +151,8 @@ fn the_prefilter_finds_the_same_lines_if_it_starts_again() {
 fn bytes_read(lines: &[String], query: &str) -> (u64, u64) {
     let lines = lines.iter().map(|line| (line.clone(), Labels::default()));
     let store = store(&[lines.collect()]);
-    let ((reduced, reduced_bytes), (complete, complete_bytes)) =
-        (evaluate(&store, query, true), evaluate(&store, query, false));
+    let (reduced, reduced_bytes) = evaluate(&store, query, true);
+    let (complete, complete_bytes) = evaluate(&store, query, false);
     assert_eq!(reduced, complete, "{query}");
     assert!(reduced.contains("labels"), "{reduced}");
     (reduced_bytes, complete_bytes)
@@ -444,7 +445,8 @@ fn service_lines() -> impl Strategy<Value = Vec<Vec<Line>>> {
         |(kinds, has_odd_values, has_metadata, rows)| {
             let mut lines = vec![Vec::new(); 3];
             for (kind, a, b, odd, stream, metadata) in rows {
-                let (c, level) = (a * b % 5, ["info", "warn"][b as usize % 2]);
+                let c = a * b % 5;
+                let level = ["info", "warn"][b as usize % 2];
                 let a =
                     ODD.get(odd).filter(|_| has_odd_values).map_or(a.to_string(), |odd| (*odd).to_owned());
                 let line = match if kinds >> kind & 1 == 1 { kind } else { usize::from(kinds >> 15) } {
@@ -683,7 +685,8 @@ fn pages_of_measurements(
     let mut store = PageStore::new();
     for (page, kinds) in (0..).zip(kinds) {
         let line = |[a, b, odd]: &[u32; 3]| {
-            let (a, b) = (measurement(kinds[0], *a), measurement(kinds[1], *b));
+            let a = measurement(kinds[0], *a);
+            let b = measurement(kinds[1], *b);
             match (is_json, if has_odd_lines { odd % 40 } else { 3 }) {
                 (true, 0) => format!(r#"{{"b":{b}}}"#),
                 (true, 1) => format!(r#"{{"a":{a},"b":{b},"a":{b}}}"#),
@@ -725,7 +728,8 @@ proptest! {
                 _ => format!("a =~ \"0.*|.*{}\" | b > {m}B", n % 10),
             };
             let log = format!("{{app=\"x\"}} | {parser} | {filter}");
-            let (prefiltered, complete) = (first_lines(&store, &log, 9, false), first_lines(&store, &log, 9, true));
+            let prefiltered = first_lines(&store, &log, 9, false);
+            let complete = first_lines(&store, &log, 9, true);
             prop_assert_eq!(prefiltered.0, complete.0, "{}", log);
             for errors in ["", "| __error__ = \"\"", "| drop __error__"] {
                 let query = format!("sum(count_over_time({log} {errors} [200ns]))");
@@ -743,7 +747,8 @@ proptest! {
     fn metric_queries_have_the_same_answers(lines in any_lines(), queries in prop::collection::vec(any_query(), 1..8)) {
         let store = store(&lines);
         for query in queries {
-            let (reduced, complete) = (evaluate(&store, &query, true), evaluate(&store, &query, false));
+            let reduced = evaluate(&store, &query, true);
+            let complete = evaluate(&store, &query, false);
             prop_assert_eq!(reduced.0, complete.0, "{}", query);
         }
     }

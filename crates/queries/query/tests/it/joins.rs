@@ -89,7 +89,8 @@ fn requests() -> impl Strategy<Value = Vec<Request>> {
     (places, prop::collection::vec(request, 0..25)).prop_map(|(places, all)| {
         let numbered = (0..).zip(all);
         let requests = numbered.map(|(number, (second, user, web_ms, pay_ms, flags, sampled, place))| {
-            let ([has_failed, is_declined], has_spans) = (flags, sampled > 0);
+            let [has_failed, is_declined] = flags;
+            let has_spans = sampled > 0;
             let id_place = places[place % places.len()];
             Request {
                 number,
@@ -146,7 +147,9 @@ fn add_span(batch: &mut BatchBuilder, request: &Request, service: &str) {
         ),
         ..Span::default()
     };
-    let (metadata, mut body, mut origin) = (span.metadata(), Vec::new(), Origin::default());
+    let metadata = span.metadata();
+    let mut body = Vec::new();
+    let mut origin = Origin::default();
     span.encode_body(&mut body);
     origin.resource.attributes = vec![("service.name".into(), Value::String(service.into()))];
     batch.add_row(RowRef { ts_ns: span.start_ns, body: &body, metadata: metadata.as_ref() });
@@ -230,7 +233,8 @@ async fn line_times(stores: &Stores, query: &str, limit: usize) -> Vec<i64> {
 
 async fn trace_ids(stores: &Stores, query: &str) -> BTreeSet<u128> {
     let Expr::Spans(pipeline) = traceql::parse(query).unwrap().expr else { panic!("{query}") };
-    let (tenants, range) = (vec![Tenant::single()], TimeRange::new(START_NS, END_NS));
+    let tenants = vec![Tenant::single()];
+    let range = TimeRange::new(START_NS, END_NS);
     let request = SearchRequest {
         tenants,
         pipeline,
@@ -402,7 +406,8 @@ proptest! {
             assert_eq!(partial.reasons(), [""; 0]);
             let (query, twin) = SPAN_JOINS[0];
             let expected: BTreeSet<_> = all.iter().filter(|one| twin(one, &all)).map(Request::id).collect();
-            let (found, is_reported) = (trace_ids(&stores, query).await, !partial.reasons().is_empty());
+            let found = trace_ids(&stores, query).await;
+            let is_reported = !partial.reasons().is_empty();
             assert!(if is_reported { is_far && found.is_subset(&expected) } else { found == expected });
         });
     }
@@ -483,7 +488,8 @@ fn a_join_that_cannot_see_a_delay_notes_its_margin() {
         (r#"{service_name="web"} | trace.service = "pay""#, 3, true, 30, None),
         (r#"{service_name="web"} | trace.service = "pay""#, 1001, true, 30, Some(NoteLevel::Info)),
     ] {
-        let (mut all, (sender, notes)) = (slow_requests(count), std::sync::mpsc::sync_channel(100));
+        let mut all = slow_requests(count);
+        let (sender, notes) = std::sync::mpsc::sync_channel(100);
         let last = all.last_mut().unwrap();
         (last.has_spans, last.pay_delays_ns) = (has_spans, (span_minutes * MINUTE_NS, 30 * MINUTE_NS));
         let found = block_on(async {
@@ -576,8 +582,9 @@ fn a_joined_query_has_the_limits_of_the_tenant() {
 #[test]
 fn explanations_have_the_leaves_of_joined_queries() {
     block_on(async {
-        let (stores, tenants, limits) =
-            (stores(&slow_requests(3), 0).await, [Tenant::single()], Limits::default());
+        let stores = stores(&slow_requests(3), 0).await;
+        let tenants = [Tenant::single()];
+        let limits = Limits::default();
         let query = range_query(
             r#"{a="b"} | trace.duration > 2s | user in logql({c="d"} | user in promql(locked))"#,
             1,
@@ -694,7 +701,8 @@ fn an_id_in_a_text_is_found_among_many_lines_that_only_speak_of_traces() {
         for number in 0..200 {
             let mut batch = BatchBuilder::new(Tenant::single(), Signal::Line, END_NS);
             let text = if number == 100 { with_id.as_str() } else { "stack trace follows" };
-            let (ts_ns, metadata) = (START_NS + number * SECOND_NS, Labels::default());
+            let ts_ns = START_NS + number * SECOND_NS;
+            let metadata = Labels::default();
             batch.add_row(RowRef { ts_ns, body: text.as_bytes(), metadata: metadata.as_ref() });
             batch.end_stream(Labels::from_pairs([("app", "a"), ("pod", &number.to_string())]).as_ref());
             stores.logs.append(batch.build()).await.unwrap();

@@ -80,7 +80,8 @@ proptest! {
                 engine.range(request(query, tenants), &Limits::default()).await.unwrap().answer
             };
             // A label filter after `drop` is not pushed down.
-            let (pushed, not_pushed) = (format!("| {filter}"), format!("| drop nothing | {filter}"));
+            let pushed = format!("| {filter}");
+            let not_pushed = format!("| drop nothing | {filter}");
             for around in [("", ""), ("count_over_time(", "[20ms])"), ("sum by (a, b) (bytes_over_time(", "[20ms]))")] {
                 let query = |stages: &str| format!(r#"{}{{app="x"}} {stages}{}"#, around.0, around.1);
                 assert_eq!(answer(query(&pushed)).await, answer(query(&not_pushed)).await, "{}", query(&pushed));

@@ -37,7 +37,9 @@ fn answer(
     eval: &Eval,
 ) -> Result<QueryResult, Error> {
     let engine = LogEngine::new(Arc::new(store), pool.clone());
-    let (tenants, query, limits) = (vec![Tenant::single()], eval.query.clone(), Limits::default());
+    let tenants = vec![Tenant::single()];
+    let query = eval.query.clone();
+    let limits = Limits::default();
     let now_ns = EPOCH_NS + base::unit::DAY_NS;
     let outcome = match eval.times {
         Times::Instant(time_ns) => {
@@ -72,7 +74,9 @@ fn run(path: &Path) -> (usize, Vec<(String, String)>) {
     let name = path.file_name().unwrap_or_default().display().to_string();
     let runtime = tokio::runtime::Builder::new_current_thread().build().expect("a runtime");
     let pool = Pool::new(2).expect("threads");
-    let (mut store, mut query_count, mut failures) = (MemoryStore::new(), 0, Vec::new());
+    let mut store = MemoryStore::new();
+    let mut query_count = 0;
+    let mut failures = Vec::new();
     for (line, command) in script::parse(&text) {
         match command {
             Ok(Command::Clear) => store = MemoryStore::new(),

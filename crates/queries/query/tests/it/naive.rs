@@ -99,7 +99,8 @@ fn function(name: &str, rows: &[(i64, f64, f64)], range: i64) -> f64 {
         "last_over_time" => values[values.len() - 1],
         _ => {
             let rank = 0.3 * (count - 1.0);
-            let (low, high) = (sorted[rank.floor() as usize], sorted[rank.ceil() as usize]);
+            let low = sorted[rank.floor() as usize];
+            let high = sorted[rank.ceil() as usize];
             low + (high - low) * (rank - rank.floor())
         }
     }
@@ -143,7 +144,8 @@ proptest! {
         let mut expected: BTreeMap<(Labels, i64), f64> = BTreeMap::new();
         let mut at = start;
         while at <= start + length {
-            let (before, end) = (at - offset - range, at - offset);
+            let before = at - offset - range;
+            let end = at - offset;
             let mut groups: BTreeMap<Labels, Vec<f64>> = BTreeMap::new();
             for pod in 0..5 {
                 let mut window: Vec<(i64, f64, f64)> = rows.iter()

@@ -157,7 +157,8 @@ fn value(labels: &Labels, name: &str) -> String {
 }
 
 fn compare_sums(fixture: &Fixture, query: &str, (method, took): (&str, &str)) {
-    let (mut counts, mut sums) = (BTreeMap::new(), BTreeMap::new());
+    let mut counts = BTreeMap::new();
+    let mut sums = BTreeMap::new();
     for labels in fixture.lines(query).values() {
         *counts.entry(value(labels, method)).or_insert(0.0) += 1.0;
         if let Ok(took) = value(labels, took).parse::<f64>() {
@@ -175,8 +176,10 @@ fn compare_sums(fixture: &Fixture, query: &str, (method, took): (&str, &str)) {
 }
 
 fn compare_joins(fixture: &Fixture, (selector, stages): (&str, &str), method: &str, window: &str) {
-    let (query, other) = (format!("{selector} {stages}"), r#"{app="logfmt"} | logfmt"#);
-    let (lines, others) = (fixture.lines(&query), fixture.lines(other));
+    let query = format!("{selector} {stages}");
+    let other = r#"{app="logfmt"} | logfmt"#;
+    let lines = fixture.lines(&query);
+    let others = fixture.lines(other);
     let times = |lines: &BTreeMap<i64, Labels>, passes: &dyn Fn(i64, &Labels) -> bool| -> Vec<i64> {
         lines.iter().filter(|(ts_ns, labels)| passes(**ts_ns, labels)).map(|(ts_ns, _)| *ts_ns).collect()
     };

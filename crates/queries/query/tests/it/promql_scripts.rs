@@ -178,7 +178,8 @@ impl Runner {
     fn run(&mut self, path: &Path) -> (usize, Vec<(String, String)>) {
         let text = std::fs::read_to_string(path).expect("a readable script");
         let name = path.file_name().unwrap_or_default().display().to_string();
-        let (mut query_count, mut failures) = (0, Vec::new());
+        let mut query_count = 0;
+        let mut failures = Vec::new();
         self.store = MemoryStore::new();
         for command in script::parse(&text) {
             match command {
@@ -215,7 +216,8 @@ fn queries_return_the_results_in_the_scripts() {
 #[test]
 #[ignore = "needs Prometheus' test scripts"]
 fn scripts_of_prometheus() {
-    let (mut runner, mut differences) = (Runner::new(), Vec::new());
+    let mut runner = Runner::new();
+    let mut differences = Vec::new();
     for path in Corpus::PrometheusScripts.files("test").unwrap() {
         let (query_count, failures) = runner.run(&path);
         let name = path.file_name().unwrap_or_default().display();

@@ -54,7 +54,8 @@ fn run(path: &Path) -> Vec<String> {
     let blocks = script::parse(&text).unwrap_or_else(|wrong| panic!("{}: {wrong}", path.display()));
     let runtime = tokio::runtime::Builder::new_current_thread().build().expect("a runtime");
     let pool = Pool::new(2).expect("threads");
-    let (mut store, mut limits) = (MemoryStore::new(), Limits::default());
+    let mut store = MemoryStore::new();
+    let mut limits = Limits::default();
     let mut failures = Vec::new();
     let mut blessed = String::new();
     for block in &blocks {

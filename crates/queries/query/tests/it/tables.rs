@@ -121,10 +121,12 @@ fn is_close(a: f64, b: f64) -> bool {
 fn naive_statistics(mut values: Vec<f64>) -> [f64; 6] {
     values.sort_by(f64::total_cmp);
     let (Some(min), Some(max)) = (values.first(), values.last()) else { return [f64::NAN; 6] };
-    let (sum, count) = (values.iter().sum::<f64>(), values.len() as f64);
+    let sum = values.iter().sum::<f64>();
+    let count = values.len() as f64;
     let variance = values.iter().map(|value| (value - sum / count).powi(2)).sum::<f64>() / count;
     let rank = 0.9 * (count - 1.0);
-    let (low, high) = (values[rank.floor() as usize], values[rank.ceil() as usize]);
+    let low = values[rank.floor() as usize];
+    let high = values[rank.ceil() as usize];
     [sum, sum / count, *min, *max, variance.sqrt(), low + (high - low) * rank.fract()]
 }
 

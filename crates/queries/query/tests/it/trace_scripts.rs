@@ -106,7 +106,8 @@ fn result_text(spans: &[(Span, Origin)], query: &str) -> String {
         Err(error) => return format!("refused: {error}\n"),
     };
     let has_select = pipeline.stages.iter().any(|stage| matches!(stage, ast::Stage::Select(_)));
-    let (fields, uses) = (pipeline.fields(), FieldUses::of(&pipeline));
+    let fields = pipeline.fields();
+    let uses = FieldUses::of(&pipeline);
     let mut out = String::new();
     for set in trace.run(&pipeline) {
         let names: Vec<&str> = set.spans.iter().map(|at| spans[*at].span.name()).collect();
@@ -144,7 +145,8 @@ fn value_text(value: &pipeline::Value<'_>) -> String {
 
 /// Returns `script` with the current results.
 fn replay(script: &str) -> String {
-    let (mut out, mut spans) = (String::new(), Vec::new());
+    let mut out = String::new();
+    let mut spans = Vec::new();
     let mut lines = script.lines().peekable();
     while let Some(line) = lines.next() {
         let mut body = Vec::new();

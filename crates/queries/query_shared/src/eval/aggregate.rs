@@ -104,7 +104,8 @@ impl<'g> GroupIndex<'g> {
         self.key.clear();
         labels.write_filtered(is_in_group_labels(grouping), &mut self.key);
         let hash = self.hasher.hash_one(&self.key);
-        let (groups, key) = (&self.groups, self.key.as_slice());
+        let groups = &self.groups;
+        let key = self.key.as_slice();
         let has_key = |group: usize| groups.get(group).is_some_and(|labels| labels.bytes() == key);
         if let Some((_, group)) = self.numbers.find(hash, |(other, group)| *other == hash && has_key(*group))
         {

@@ -81,7 +81,8 @@ impl StepBatches {
     /// Ends the current batch, which has held `bytes`, and adapts the size. Returns false after the last one.
     pub fn advance(&mut self, bytes: BatchBytes) -> bool {
         self.done += self.current().count();
-        let (steps, held_bytes) = (u64::from(self.steps), (bytes.labels + bytes.points).max(1));
+        let steps = u64::from(self.steps);
+        let held_bytes = (bytes.labels + bytes.points).max(1);
         // Scale the number of steps by the ratio of the allowed memory to the memory that was used.
         let fitting = (steps * (bytes.labels + self.target_bytes).min(u64::from(u32::MAX)) / held_bytes)
             .min(steps * GROWTH_MAX);

@@ -41,8 +41,8 @@ impl SampledInterval {
         let interval = seconds(self.first_ns, self.last_ns);
         let average = interval / (self.count - 1) as f64;
         let extension = |gap: f64| if gap < average * 1.1 { gap } else { average / 2.0 };
-        let (before, after) =
-            (extension(seconds(before_ns, self.first_ns)), extension(seconds(self.last_ns, end_ns)));
+        let before = extension(seconds(before_ns, self.first_ns));
+        let after = extension(seconds(self.last_ns, end_ns));
         Extrapolation { interval, before, after, full_factor: (interval + before + after) / interval }
     }
 }

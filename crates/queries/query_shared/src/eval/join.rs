@@ -119,7 +119,8 @@ impl StepSet {
     /// Adds `step` and returns whether it was new.
     #[inline]
     fn insert(&mut self, step: u32) -> bool {
-        let (word, bit) = ((step / 64) as usize, 1u64 << (step % 64));
+        let word = (step / 64) as usize;
+        let bit = 1u64 << (step % 64);
         if self.0.len() <= word {
             self.0.resize(word + 1, 0);
         }
@@ -208,7 +209,8 @@ impl Join<'_> {
         let is_swapped = matches!(self.group, Some((GroupSide::Right, _)));
         let (many, one) = if is_swapped { (right, left) } else { (left, right) };
         // Prometheus uses `fill_left` for the "many" side, even if that side is the right operand.
-        let (fill_many, fill_one) = (fill.left, fill.right);
+        let fill_many = fill.left;
+        let fill_one = fill.right;
         // Nothing can match at a step where one side is empty, so duplicate series are not an error there.
         let matching_steps = (fill_many.is_none() && fill_one.is_none()).then(|| steps_of(many));
         let one_by_signature = self.index_one_side(one, !is_swapped, matching_steps.as_ref())?;

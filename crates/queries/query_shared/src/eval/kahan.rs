@@ -95,7 +95,8 @@ impl KahanMean {
 
     /// Adds all values of `other`. Neither mean may be empty.
     pub fn merge(&mut self, other: Self) {
-        let (mut sum, count) = (self.sum, self.count + other.count);
+        let mut sum = self.sum;
+        let count = self.count + other.count;
         sum.merge(other.sum);
         let overflows =
             sum.value().is_infinite() && self.sum.value().is_finite() && other.sum.value().is_finite();

@@ -53,7 +53,8 @@ fn values_at_rank(mut values: &mut [(f64, u64)], mut rank: u64) -> (f64, f64) {
         let middle = values.len() / 2;
         let (below, (value, count), above) =
             values.select_nth_unstable_by(middle, |a, b| nan_first(&a.0, &b.0));
-        let (value, count) = (*value, *count);
+        let value = *value;
+        let count = *count;
         let before: u64 = below.iter().map(|(_, count)| *count).sum();
         if rank < before {
             next_above = Some(value);

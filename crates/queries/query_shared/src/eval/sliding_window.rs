@@ -21,13 +21,15 @@ pub fn merge_panes(panes: &mut Vec<(u64, PartialAggregate)>, new: &[(u64, Partia
     // Panes before the first new one stay in place.
     let from = panes.partition_point(|(pane, _)| *pane < first.0);
     let tail = panes.split_off(from);
-    let (mut old, mut new) = (tail.into_iter().peekable(), new.iter().peekable());
+    let mut old = tail.into_iter().peekable();
+    let mut new = new.iter().peekable();
     while let (Some(a), Some(b)) = (old.peek(), new.peek()) {
         match a.0.cmp(&b.0) {
             std::cmp::Ordering::Less => panes.extend(old.next()),
             std::cmp::Ordering::Greater => panes.extend(new.next()),
             std::cmp::Ordering::Equal => {
-                let (mut entry, other) = (*a, b.1);
+                let mut entry = *a;
+                let other = b.1;
                 entry.1.merge(&other);
                 panes.push(entry);
                 old.next();
@@ -47,7 +49,9 @@ pub fn for_each_window(
 ) {
     // The window is `panes[low..high]`. `front` holds the aggregates of all suffixes of `panes[low..middle]`, the
     // longest on top; `back` is the aggregate of `panes[middle..high]`.
-    let (mut low, mut middle, mut high) = (0, 0, 0);
+    let mut low = 0;
+    let mut middle = 0;
+    let mut high = 0;
     let mut front: Vec<PartialAggregate> = Vec::new();
     let mut back: Option<PartialAggregate> = None;
     for (steps, window) in windows.slide(panes) {

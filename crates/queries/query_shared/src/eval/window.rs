@@ -131,7 +131,8 @@ impl Windows {
         if at < 0 || at >= self.length_ns() {
             return None;
         }
-        let (step, within_ns) = ((at / self.step_ns).unsigned_abs(), at % self.step_ns);
+        let step = (at / self.step_ns).unsigned_abs();
+        let within_ns = at % self.step_ns;
         if self.remainder_ns == 0 {
             return Some(step);
         }
@@ -180,10 +181,13 @@ impl Windows {
     /// Slides the windows over `panes`, which are in ascending order. Each item is a range of consecutive steps whose windows contain the
     /// same panes, with the index range of those panes. Empty windows are skipped.
     pub fn slide<T>(&self, panes: &[(u64, T)]) -> impl Iterator<Item = (Range<u32>, Range<usize>)> {
-        let (mut step, mut low, mut high) = (0, 0, 0);
+        let mut step = 0;
+        let mut low = 0;
+        let mut high = 0;
         std::iter::from_fn(move || {
             while step < self.count {
-                let (first, window) = (step, self.panes(step));
+                let first = step;
+                let window = self.panes(step);
                 while panes.get(high).is_some_and(|(pane, _)| *pane < window.end) {
                     high += 1;
                 }

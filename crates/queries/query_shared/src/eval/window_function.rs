@@ -85,7 +85,8 @@ impl WindowFunction {
             }
             Accumulator::Samples(mut samples) => {
                 samples.sort_by_key(|sample| (sample.ts_ns, sample.stream_rank));
-                let (mut low, mut high) = (0, 0);
+                let mut low = 0;
+                let mut high = 0;
                 for step in (0..windows.count()).take_while(|_| !is_cancelled()) {
                     let (before, end) = windows.bounds(step);
                     low += count_until(&samples, low, before);
@@ -122,7 +123,9 @@ impl WindowFunction {
 fn count_distinct(panes: &PaneValueCounts, windows: &Windows, mut emit: impl FnMut(Range<u32>, f64)) {
     // Adding 0.0 turns -0.0 into 0.0, so both count as the same value.
     let key = |value: f64| (value + 0.0).to_bits();
-    let (mut counts, mut values, mut last) = (HashMap::<u64, u64>::new(), Vec::new(), 0..0);
+    let mut counts = HashMap::<u64, u64>::new();
+    let mut values = Vec::new();
+    let mut last = 0..0;
     for (steps, window) in panes.slide(windows).take_while(|_| !is_cancelled()) {
         panes.copy_to(last.end..window.end, &mut values);
         values.iter().for_each(|(value, _)| *counts.entry(key(*value)).or_default() += 1);

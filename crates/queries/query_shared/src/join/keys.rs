@@ -207,7 +207,8 @@ mod tests {
         {
             let mut keys = KeysBuilder::new(is_by_trace, &ByteBudget::unbounded("test")).unwrap();
             ["ab", "order-1", ""].into_iter().try_for_each(|text| keys.insert(text)).unwrap();
-            let (keys, mut results) = (keys.build(), [true; 7]);
+            let keys = keys.build();
+            let mut results = [true; 7];
             keys.contains_each(&texts, &mut results);
             assert_eq!(results, texts.map(|text| expected.contains(&text)));
             assert_eq!(results, texts.map(|text| keys.contains(text)));

@@ -35,8 +35,8 @@ impl JoinedQueries {
         let Some(language) = Language::from_text(&parts[3]) else { return Ok(None) };
         let start = parts[0].len();
         let (query, len) = self.read_query(&rest[start..], language, is_by_trace)?;
-        let (is_negated, field) =
-            (parts.get(1).is_some(), parts.get(2).map(|field| field.as_str().to_owned()));
+        let is_negated = parts.get(1).is_some();
+        let field = parts.get(2).map(|field| field.as_str().to_owned());
         Ok(Some((Join { is_negated, field, label: label.to_owned(), query, keys: None }, start + len)))
     }
 
@@ -82,7 +82,9 @@ impl JoinedQueries {
 fn query_text(text: &str, language: Language) -> Option<(&str, usize)> {
     let bytes = text.as_bytes();
     // `end` is the offset after the last byte that is neither white space nor part of a comment.
-    let (mut at, mut end, mut depth) = (0, 0, 0usize);
+    let mut at = 0;
+    let mut end = 0;
+    let mut depth = 0usize;
     loop {
         let rest = bytes.get(at..)?;
         let comment_end = match rest {

@@ -110,7 +110,8 @@ fn lines_with_ids<'i>(
     labels: &[&str],
     given: impl IntoIterator<Item = &'i String>,
 ) -> Result<RecordFilter> {
-    let (mut ids, mut any) = (BTreeSet::new(), Vec::new());
+    let mut ids = BTreeSet::new();
+    let mut any = Vec::new();
     for text in given {
         if text.len() > digits || parse(text.as_bytes()).is_none() {
             let rule = format!("it must have 1 to {digits} hexadecimal digits");

@@ -18,7 +18,9 @@ pub fn parse(text: &str) -> Result<i64> {
         "" => return Err(Error::invalid("empty duration string")),
         _ => {}
     }
-    let (mut rest, mut total_ns, mut units_used) = (text, 0i64, 0);
+    let mut rest = text;
+    let mut total_ns = 0i64;
+    let mut units_used = 0;
     while !rest.is_empty() {
         let digits = rest.bytes().take_while(u8::is_ascii_digit).count();
         let (number, tail) = rest.split_at(digits);

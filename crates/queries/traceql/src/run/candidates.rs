@@ -155,7 +155,9 @@ impl<'a> Candidates<'a> {
 /// Divides `range` into slices, newest first. With one pass per slice, the first candidates are returned long before the whole range has
 /// been read, even if they are rare. The candidates and their order stay the same.
 pub(super) fn growing_slices(range: TimeRange) -> Vec<TimeRange> {
-    let (mut slices, mut end_ns, mut length_ns) = (Vec::new(), range.end_ns, FIRST_SLICE_NS);
+    let mut slices = Vec::new();
+    let mut end_ns = range.end_ns;
+    let mut length_ns = FIRST_SLICE_NS;
     while end_ns > range.start_ns {
         let start_ns = end_ns.saturating_sub(length_ns).max(range.start_ns);
         slices.push(TimeRange::new(start_ns, end_ns));
@@ -178,7 +180,8 @@ struct NewestSpans {
 impl NewestSpans {
     /// Adds the given `rows` of `run`, which must be in ascending order.
     fn add(&mut self, run: &SpanRun, rows: impl DoubleEndedIterator<Item = usize>) {
-        let (starts_ns, traces) = (&run.spans.columns.starts_ns, &run.spans.columns.trace_ids);
+        let starts_ns = &run.spans.columns.starts_ns;
+        let traces = &run.spans.columns.trace_ids;
         self.run += 1;
         self.last_runs.resize(self.last_runs.len().max(traces.values.len()), 0);
         for row in rows.rev() {

@@ -177,8 +177,8 @@ impl SpanFetcher<'_> {
     /// Errors of the store; [`ErrorKind::Limit`] if the run exceeds the memory of the query.
     pub async fn next_run(&self, runs: &mut PrefilteredRuns) -> Result<Option<PrefilteredRun>> {
         let Some((prefilter, run)) = self.next_spans(runs).await? else { return Ok(None) };
-        let (bound_ns, lease) =
-            (runs.bound_ns().unwrap_or(i64::MAX), self.budget.lease(run.spans.held_bytes())?);
+        let bound_ns = runs.bound_ns().unwrap_or(i64::MAX);
+        let lease = self.budget.lease(run.spans.held_bytes())?;
         Ok(Some(PrefilteredRun { prefilter, run, bound_ns, lease }))
     }
 
@@ -187,7 +187,8 @@ impl SpanFetcher<'_> {
     /// # Errors
     /// See [`SpanFetcher::next_run`].
     pub async fn next_runs(&self, runs: &mut PrefilteredRuns) -> Result<Vec<PrefilteredRun>> {
-        let (mut ready, mut spans) = (Vec::new(), 0);
+        let mut ready = Vec::new();
+        let mut spans = 0;
         while (ready.is_empty() || spans < JOB_SPANS && runs.is_ready())
             && let Some(next) = self.next_run(runs).await?
         {
@@ -238,7 +239,8 @@ impl SpanFetcher<'_> {
         columns: &'a NeededColumns,
     ) -> BoxFuture<'a, Result<TraceBatch>> {
         Box::pin(async move {
-            let (is_few, (tolerant, missing)) = (ids.len() <= self.lookups_max, self.tolerant());
+            let is_few = ids.len() <= self.lookups_max;
+            let (tolerant, missing) = self.tolerant();
             if is_few {
                 let mut found = FoundRuns::default();
                 tolerant.read_traces(ids, TimeRange::ALL, columns, &mut found).await?;
@@ -253,10 +255,13 @@ impl SpanFetcher<'_> {
                 (self.notes)(NoteLevel::Scope, &text);
             }
             // Clock skew can make a child span start before its root.
-            let (border_ns, mut found) = (surroundings(range).start_ns, FoundRuns::default());
-            let (past, rest) = (TimeRange::new(i64::MIN, border_ns), TimeRange::new(border_ns, i64::MAX));
+            let border_ns = surroundings(range).start_ns;
+            let mut found = FoundRuns::default();
+            let past = TimeRange::new(i64::MIN, border_ns);
+            let rest = TimeRange::new(border_ns, i64::MAX);
             self.read_traces(ids, rest, columns, &mut found).await?;
-            let (batch, mut older) = (self.batch(ids, found).await?, FoundRuns::default());
+            let batch = self.batch(ids, found).await?;
+            let mut older = FoundRuns::default();
             // `orphaned` traces lack a parent span. `early` traces begin before the given time, and are read
             // with the tolerant fetcher.
             let (orphaned, early) =

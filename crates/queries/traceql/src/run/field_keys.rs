@@ -65,7 +65,8 @@ impl TraceEngine {
 
 /// The stage `{ field != nil }`.
 fn exists(field: &Field) -> Stage {
-    let (left, right) = (FieldExpr::Field(field.clone()), FieldExpr::Literal(Literal::Nil));
+    let left = FieldExpr::Field(field.clone());
+    let right = FieldExpr::Literal(Literal::Nil);
     let comparison = FieldBinary { op: FieldOp::Compare(Comparison::NotEqual), left, right };
     Stage::Spansets(SpansetExpr::Filter(FieldExpr::Binary(Box::new(comparison))))
 }
@@ -81,7 +82,8 @@ async fn read_traces(
     let passes = vec![(slice, pipeline_prefilters(pipeline))];
     let mut reader = TraceReader::open(fetcher, pipeline, passes, columns.clone(), None).await?;
     while let Some(batch) = reader.next_whole_batch().await? {
-        let (pipeline, values) = (pipeline.clone(), values.clone());
+        let pipeline = pipeline.clone();
+        let values = values.clone();
         let add_trace = move |texts: &mut Texts, spans: &[OriginSpan<'_>]| {
             let trace = Trace::new(spans);
             let selected = trace.run(&pipeline).into_iter().flat_map(|set| set.spans);

@@ -36,7 +36,8 @@ impl TraceEngine {
         pipeline: &mut Pipeline,
         range: TimeRange,
     ) -> Result<()> {
-        let (tested, mut joins) = (Box::pin(tested_traces(fetcher, pipeline, range)).await?, Vec::new());
+        let tested = Box::pin(tested_traces(fetcher, pipeline, range)).await?;
+        let mut joins = Vec::new();
         pipeline_joins(pipeline, &mut joins);
         self.evaluate_joins(fetcher, joins, range, tested).await
     }
@@ -48,8 +49,8 @@ impl TraceEngine {
         aggregate: &mut MetricsAggregate,
         range: TimeRange,
     ) -> Result<()> {
-        let (tested, mut joins) =
-            (Box::pin(tested_traces(fetcher, &mut aggregate.spans, range)).await?, Vec::new());
+        let tested = Box::pin(tested_traces(fetcher, &mut aggregate.spans, range)).await?;
+        let mut joins = Vec::new();
         pipeline_joins(&mut aggregate.spans, &mut joins);
         if let FirstStage::Compare(compare) = &mut aggregate.stage {
             field_joins(&mut compare.selection, &mut joins);
@@ -65,9 +66,11 @@ impl TraceEngine {
         tested: Option<TestedTraces>,
     ) -> Result<()> {
         for (_, join) in joins {
-            let (budget, scan) = (fetcher.budget.clone(), fetcher.scan_stats.clone());
+            let budget = fetcher.budget.clone();
+            let scan = fetcher.scan_stats.clone();
             let scope = JoinScope { tenants: fetcher.tenants, limits: fetcher.limits, budget, scan };
-            let (joiner, tested) = (self.joins.joiner()?, tested.as_ref().filter(|_| join.query.is_by_trace));
+            let joiner = self.joins.joiner()?;
+            let tested = tested.as_ref().filter(|_| join.query.is_by_trace);
             let mut keys = joiner.keys(join, range, tested, scope.clone()).await?;
             // The call above returned only those of the tested traces that match. A search also evaluates
             // traces near its range, so the matches of the whole range are added.
@@ -94,9 +97,11 @@ impl TraceEngine {
         Box::pin(async move {
             let fetcher = self.fetcher(scope.tenants, scope.limits);
             self.join(&fetcher, &mut pipeline, range).await?;
-            let ((tolerant, missing), mut prefilters) = (fetcher.tolerant(), operand_prefilters(&pipeline));
+            let (tolerant, missing) = fetcher.tolerant();
+            let mut prefilters = operand_prefilters(&pipeline);
             prefilters.iter_mut().for_each(|one| one.predicates.push(Predicate::Keys(ids.clone())));
-            let (pass, mut keys) = ((TimeRange::ALL, prefilters), KeysBuilder::new(true, &scope.budget)?);
+            let pass = (TimeRange::ALL, prefilters);
+            let mut keys = KeysBuilder::new(true, &scope.budget)?;
             match add_matching_traces(&tolerant, &Arc::new(pipeline), pass, Vec::new(), &mut keys).await {
                 // A trace that lacks spans may have matched wrongly.
                 Ok(()) => Ok(missing.reasons().is_empty().then(|| keys.build())),
@@ -116,10 +121,12 @@ impl TraceEngine {
         Box::pin(async move {
             let fetcher = self.fetcher(scope.tenants, scope.limits);
             self.join(&fetcher, &mut pipeline, range).await?;
-            let (pipeline, mut keys) = (Arc::new(pipeline), KeysBuilder::new(true, &scope.budget)?);
+            let pipeline = Arc::new(pipeline);
+            let mut keys = KeysBuilder::new(true, &scope.budget)?;
             let prefilters = if is_local_pipeline(&pipeline) {
                 let columns = NeededColumns::of(&pipeline.fields());
-                let (condition, sink) = (local_condition(&pipeline), Arc::new(TraceIds));
+                let condition = local_condition(&pipeline);
+                let sink = Arc::new(TraceIds);
                 let add = |ids: Vec<TraceId>| ids.into_iter().try_for_each(|id| keys.insert_id(id));
                 if let Some(reason) =
                     read_last_versions(&fetcher, (&condition, &columns), range, sink, add).await?
@@ -147,7 +154,8 @@ impl TraceEngine {
     ) -> BoxFuture<'a, Result<(u64, Estimate)>> {
         Box::pin(async move {
             let fetcher = self.fetcher(tenants, limits);
-            let (prefilters, mut estimate) = (pipeline_prefilters(pipeline), Estimate::default());
+            let prefilters = pipeline_prefilters(pipeline);
+            let mut estimate = Estimate::default();
             for tenant in tenants {
                 for (at, prefilter) in prefilters.iter().enumerate() {
                     let selection = Selection {
@@ -214,8 +222,8 @@ pub fn explained_joins(pipeline: &Pipeline) -> Result<Vec<(String, bool)>> {
     // Gives only join number `at` a set of values, in a copy of the pipeline. The store applies that join if
     // every prefilter then has a predicate on trace ids.
     let explain = |at: usize| {
-        let (mut pipeline, has_keys) =
-            (pipeline.clone(), |one: &Predicate| matches!(one, Predicate::Keys(_)));
+        let mut pipeline = pipeline.clone();
+        let has_keys = |one: &Predicate| matches!(one, Predicate::Keys(_));
         let mut joins = Vec::new();
         pipeline_joins(&mut pipeline, &mut joins);
         let (field, join) = joins.into_iter().nth(at)?;

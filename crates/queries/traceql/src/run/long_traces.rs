@@ -62,7 +62,8 @@ async fn extents(fetcher: SpanFetcher<'_>, prefilter: Prefilter, starts: TimeRan
     let columns =
         NeededColumns::of_any_span(&[Field::Intrinsic(Intrinsic::Duration)]).ending_from(end_ns_min);
     let mut runs = fetcher.prefiltered_runs(&[prefilter], starts, &columns, None);
-    let (mut extents, mut lease) = (BTreeMap::new(), fetcher.budget.lease(0)?);
+    let mut extents = BTreeMap::new();
+    let mut lease = fetcher.budget.lease(0)?;
     while let Some((_, run)) = fetcher.next_spans(&mut runs).await? {
         for span in run.spans.spans().filter(|span| span.end_ns() >= end_ns_min) {
             let own = TimeRange::new(span.start_ns(), span.end_ns().max(span.start_ns()).saturating_add(1));
@@ -82,7 +83,8 @@ pub(super) fn long_candidates<'a>(
     [past, future]: [Side; 2],
 ) -> BoxFuture<'a, Result<Vec<TraceId>>> {
     Box::pin(async move {
-        let ((tolerant, missing), mut ids) = (fetcher.tolerant(), Vec::new());
+        let (tolerant, missing) = fetcher.tolerant();
+        let mut ids = Vec::new();
         // Most ranges end at the current time. Then there are no later spans, and the durations of the spans in the range need not be read.
         let has_future = {
             let columns = NeededColumns::of_any_span(&[]);
@@ -100,8 +102,8 @@ pub(super) fn long_candidates<'a>(
             if long.is_empty() {
                 continue;
             }
-            let (is_long, mut prefilters) =
-                (Predicate::Keys(long.keys().copied().collect()), operand_prefilters(pipeline));
+            let is_long = Predicate::Keys(long.keys().copied().collect());
+            let mut prefilters = operand_prefilters(pipeline);
             prefilters.iter_mut().for_each(|one| one.predicates.push(is_long.clone()));
             ids.extend(
                 Candidates::new(&tolerant, vec![(side.times, prefilters)], None)

@@ -73,7 +73,8 @@ impl Margin {
         let prefilters = [Prefilter { predicates: vec![keys], ..Prefilter::default() }];
         let columns =
             NeededColumns::of_any_span(&[Field::Intrinsic(Intrinsic::Duration)]).ending_from(end_min_ns);
-        let ((mut tolerant, missing), mut found) = (fetcher.tolerant(), HashSet::new());
+        let (mut tolerant, missing) = fetcher.tolerant();
+        let mut found = HashSet::new();
         for (starts, running_at_ns) in reads {
             tolerant.running_at_ns = running_at_ns;
             let mut runs = tolerant.prefiltered_runs(&prefilters, starts, &columns, None);

@@ -136,7 +136,8 @@ impl TraceEngine {
         limits: &'a Limits,
     ) -> BoxFuture<'a, Result<SpanMetricsOutcome>> {
         Box::pin(async move {
-            let (expr, range_ns) = (request.expr.clone(), request.range_ns);
+            let expr = request.expr.clone();
+            let range_ns = request.range_ns;
             let limit = SeriesLimit::new(limits, options.series_max).filter(|_| !expr.is_compare());
             let Evaluation { mut series, mut exemplars, is_extrapolated, stats, memory } =
                 self.evaluate(request, limits, Some(options)).await?;
@@ -176,8 +177,12 @@ impl TraceEngine {
         let (series_max, cut_reason) =
             chart.and_then(|options| limit_while_reading(&expr, options, limits)).unzip();
         let exemplar_count = chart.map_or(0, |options| options.exemplars) / aggregates(&expr).len().max(1);
-        let (mut operands, mut leases, mut exemplars) = (Vec::new(), Vec::new(), Vec::new());
-        let (mut traces, mut candidates, mut is_extrapolated) = (0, 0, false);
+        let mut operands = Vec::new();
+        let mut leases = Vec::new();
+        let mut exemplars = Vec::new();
+        let mut traces = 0;
+        let mut candidates = 0;
+        let mut is_extrapolated = false;
         for aggregate in aggregates(&expr) {
             let mut aggregate = aggregate.clone();
             self.join_aggregate(&fetcher, &mut aggregate, Windows::new(&steps, range_ns, 0).time_range())

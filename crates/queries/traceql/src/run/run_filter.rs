@@ -133,8 +133,10 @@ impl RunFilter {
 
     /// Whether only spans with the status `error` pass.
     pub fn needs_error(&self) -> bool {
-        let (status, error) = (Field::Intrinsic(Intrinsic::Status), Literal::Status(Status::Error));
-        let (left, right) = (FieldExpr::Field(status), FieldExpr::Literal(error));
+        let status = Field::Intrinsic(Intrinsic::Status);
+        let error = Literal::Status(Status::Error);
+        let left = FieldExpr::Field(status);
+        let right = FieldExpr::Literal(error);
         let is_error = FieldBinary { op: FieldOp::Compare(Comparison::Equal), left, right };
         self.of_form.contains(&FieldExpr::Binary(Box::new(is_error)))
     }
@@ -166,7 +168,8 @@ impl RunTester<'_> {
     /// Returns the rows in `run`'s columns that pass the filter, ascending.
     pub fn rows(&mut self, run: &SpanRun) -> Vec<u32> {
         let filter = self.filter;
-        let (columns, origin) = (&*run.spans.columns, &*run.origin);
+        let columns = &*run.spans.columns;
+        let origin = &*run.origin;
         let holds = |conditions: &[FieldExpr], row: usize| {
             let spans = [OriginSpan { span: SpanRef::new(columns, row), origin }];
             let trace = Trace::new(&spans);
@@ -252,7 +255,8 @@ impl FormOutcomes {
             self.outcomes.clear();
             self.outcomes.resize(forms.values.len(), None);
         }
-        let (outcomes, mut rows) = (self.outcomes.as_mut_slice(), Vec::new());
+        let outcomes = self.outcomes.as_mut_slice();
+        let mut rows = Vec::new();
         let numbers = forms.numbers.get(range.clone()).unwrap_or_default();
         for (row, form) in range.zip(numbers) {
             let is_passing = match outcomes.get_mut(*form as usize) {
@@ -292,7 +296,8 @@ mod tests {
             stream: Arc::new(Stream::new(Labels::default())),
             origin: Arc::new(origin(service)),
         };
-        let (first, second) = (page([1, 2, 1, 2]), page([2, 1, 1, 2]));
+        let first = page([1, 2, 1, 2]);
+        let second = page([2, 1, 1, 2]);
         let runs = [run(first.slice(0..2), "op1"), run(first.slice(2..4), "op2"), run(second, "op2")];
         for (text, expected) in [
             ("{ name = \"op1\" }", [vec![0], vec![2], vec![1, 2]]),

@@ -88,7 +88,8 @@ impl TraceEngine {
             let fetcher = self.fetcher(std::slice::from_ref(tenant), &limits);
             let passes = vec![(range, vec![Prefilter { matchers, ..Prefilter::default() }])];
             let mut reader = TraceReader::new(&fetcher, passes, NeededColumns::of(&[]), None);
-            let (mut ids, mut extent) = (Vec::new(), range);
+            let mut ids = Vec::new();
+            let mut extent = range;
             while let Some(batch) = reader.next_whole_batch().await? {
                 let start_ns = |one: Option<&OriginSpan<'_>>| one.map(|one| one.span.start_ns());
                 let ends =

@@ -97,17 +97,19 @@ impl TraceEngine {
             let fetcher = self.fetcher(&request.tenants, limits);
             let mut request = request.clone();
             self.join(&fetcher, &mut request.pipeline, request.range).await?;
-            let (passes, columns) =
-                (request.passes(early.is_some()), NeededColumns::of(&request.pipeline.fields()));
+            let passes = request.passes(early.is_some());
+            let columns = NeededColumns::of(&request.pipeline.fields());
             let reader = TraceReader::open(&fetcher, &request.pipeline, passes, columns, Some(request.limit));
             let mut reader = reader.await?.within(surroundings(request.range));
             let listed: Arc<[Field]> =
                 request.pipeline.fields().into_iter().filter(is_listed_field).collect();
             let request = Arc::new(request);
-            let (mut part, mut matched, mut evaluated) = (SearchOutcome::empty(&fetcher)?, 0, 0);
+            let mut part = SearchOutcome::empty(&fetcher)?;
+            let mut matched = 0;
+            let mut evaluated = 0;
             let mut margins = vec![Margin::After(request.range), Margin::Before(request.range)];
-            let (mut since_match, mut sides) =
-                (0, Some(Side::both(request.range, surroundings(request.range))));
+            let mut since_match = 0;
+            let mut sides = Some(Side::both(request.range, surroundings(request.range)));
             while matched < request.limit {
                 if let Some(early) = early.filter(|_| !part.traces.is_empty()) {
                     let found = std::mem::replace(&mut part, SearchOutcome::empty(&fetcher)?);
@@ -132,7 +134,8 @@ impl TraceEngine {
                 evaluated += batch.len();
                 since_match += batch.len();
                 let found = {
-                    let (request, listed) = (request.clone(), listed.clone());
+                    let request = request.clone();
+                    let listed = listed.clone();
                     batch
                         .evaluate(fetcher.pool, move |id, spans| match_trace(id, spans, &request, &listed))
                         .await?
@@ -171,8 +174,8 @@ impl SearchRequest {
     /// single one. The last pass looks for spans of any operand, and is omitted if its prefilters are the
     /// same.
     fn passes(&self, is_sliced: bool) -> Vec<Pass> {
-        let (returned, involved) =
-            (prefilter::pipeline_prefilters(&self.pipeline), prefilter::operand_prefilters(&self.pipeline));
+        let returned = prefilter::pipeline_prefilters(&self.pipeline);
+        let involved = prefilter::operand_prefilters(&self.pipeline);
         let first = if is_sliced { growing_slices(self.range) } else { vec![self.range] };
         let later = (involved != returned).then_some((self.range, involved));
         first.into_iter().map(|range| (range, returned.clone())).chain(later).collect()
@@ -292,7 +295,8 @@ fn spanset_match<'q>(
             attributes: attributes.collect(),
         }
     };
-    let (matched, mut spans) = (set.spans.len() as u64, set.spans);
+    let matched = set.spans.len() as u64;
+    let mut spans = set.spans;
     spans.sort_by_key(|at| trace.spans()[*at].span.start_ns());
     let attribute = |value| to_attribute(value).unwrap_or(attribute::Value::Empty);
     let attributes = set.attributes.into_iter().map(|(name, value)| (name.to_string(), attribute(value)));

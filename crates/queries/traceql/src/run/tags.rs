@@ -260,7 +260,8 @@ fn is_in_dictionaries(field: &Field) -> bool {
 
 /// Origins of all streams with spans in `range`, with the lease on their memory.
 async fn origins(fetcher: &SpanFetcher<'_>, range: TimeRange) -> Result<(Vec<Origin>, Lease)> {
-    let (mut origins, mut lease) = (Vec::new(), fetcher.budget.lease(0)?);
+    let mut origins = Vec::new();
+    let mut lease = fetcher.budget.lease(0)?;
     for tenant in fetcher.tenants {
         let query = StreamQuery::new(tenant.clone(), Signal::Span, range, fetcher.budget.clone());
         let streams = fetcher.select.streams(query).await?;
@@ -283,7 +284,8 @@ async fn visit_spans(
     let filter = condition.map(|condition| Arc::new(RunFilter::new(condition)));
     let mut runs = fetcher.prefiltered_runs(&prefilters, range, &columns, None);
     loop {
-        let (ready, filter) = (fetcher.next_runs(&mut runs).await?, filter.clone());
+        let ready = fetcher.next_runs(&mut runs).await?;
+        let filter = filter.clone();
         if ready.is_empty() {
             return Ok(());
         }
@@ -355,7 +357,8 @@ impl BoundedTagValues {
         if self.values.len() >= self.limit {
             return false;
         }
-        let (bytes, value) = (text.len(), (value_type, text));
+        let bytes = text.len();
+        let value = (value_type, text);
         if bytes > self.free_bytes {
             self.exceeds_bytes |= !self.values.contains(&value);
             return !self.exceeds_bytes;

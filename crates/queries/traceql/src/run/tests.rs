@@ -44,7 +44,8 @@ pub(super) async fn push(store: &MemoryStore, tenant: &Tenant, groups: &[ScopeSp
     let mut batch = BatchBuilder::new(tenant.clone(), Signal::Span, BASE_NS);
     for group in groups {
         for span in &group.spans {
-            let (metadata, mut body) = (span.metadata(), Vec::new());
+            let metadata = span.metadata();
+            let mut body = Vec::new();
             span.encode_body(&mut body);
             batch.add_row(RowRef { ts_ns: span.start_ns, body: &body, metadata: metadata.as_ref() });
         }
@@ -180,7 +181,8 @@ async fn a_rare_operand_of_any_age_confines_the_traces_that_are_read() {
     let mut spans: Vec<Span> = (1..=100).map(|trace| span(trace, 2, 1, 0, &[])).collect();
     spans.push(span(7, 1, 0, -200_000, &[("order", text("x"))]));
     push(&store, &Tenant::single(), &[group("ci", spans)]).await;
-    let (range, limits) = (TimeRange::new(BASE_NS, BASE_NS + 1), Limits::default());
+    let range = TimeRange::new(BASE_NS, BASE_NS + 1);
+    let limits = Limits::default();
     let request =
         SearchRequest { range, ..search_request(r#"{ resource.service.name = "ci" } << { .order = "x" }"#) };
     let found = engine(&store).search(&request, &limits).await.unwrap();
@@ -249,7 +251,9 @@ async fn a_trace_that_exceeds_the_memory_limit_is_partial() {
 
 #[tokio::test]
 async fn a_trace_has_the_spans_of_all_tenants() {
-    let (store, a, b) = (MemoryStore::new(), Tenant::new("a").unwrap(), Tenant::new("b").unwrap());
+    let store = MemoryStore::new();
+    let a = Tenant::new("a").unwrap();
+    let b = Tenant::new("b").unwrap();
     push(&store, &a, &[group("shop", vec![span(1, 1, 0, 0, &[])])]).await;
     push(&store, &b, &[group("shop", vec![span(1, 2, 1, 1, &[]), span(1, 1, 0, 0, &[])])]).await;
     let outcome = engine(&store).trace_by_id(&[a, b], [1; 16], None, &Limits::default()).await.unwrap();
@@ -421,7 +425,8 @@ async fn values_of_a_field() {
 
 #[tokio::test]
 async fn too_many_names_are_reported() {
-    let (store, mut wide) = (MemoryStore::new(), span(1, 1, 0, 0, &[]));
+    let store = MemoryStore::new();
+    let mut wide = span(1, 1, 0, 0, &[]);
     wide.attributes = (0..10_001).map(|at| (format!("a{at:05}"), Value::Int(1))).collect();
     push(&store, &Tenant::single(), &[group("s", vec![wide])]).await;
     for (limit, expected) in [(0, (10_000, 1)), (5, (5, 0))] {

@@ -78,7 +78,9 @@ impl TraceBatch {
     /// Groups the spans of `runs` by trace, in the order of `ids`. Traces without spans are left out.
     pub fn new(ids: &[TraceId], FoundRuns { runs, leases, partial }: FoundRuns) -> Self {
         let (spans, ends) = positions_by_trace(ids, &runs);
-        let (mut traces, mut sorted, mut keys) = (Vec::new(), Vec::with_capacity(spans.len()), Vec::new());
+        let mut traces = Vec::new();
+        let mut sorted = Vec::with_capacity(spans.len());
+        let mut keys = Vec::new();
         let mut start = 0;
         for (id, end) in ids.iter().zip(ends) {
             let positions = spans.get(start..end).unwrap_or_default();
@@ -124,7 +126,9 @@ impl TraceBatch {
     /// span whose parent is missing. The second holds the other traces in which a span starts before
     /// `start_ns`.
     pub fn traces_with_a_past(&self, ids: &[TraceId], start_ns: i64) -> (Vec<TraceId>, Vec<TraceId>) {
-        let (mut orphaned, mut early, mut span_ids) = (Vec::new(), Vec::new(), HashSet::new());
+        let mut orphaned = Vec::new();
+        let mut early = Vec::new();
+        let mut span_ids = HashSet::new();
         let mut traces = self.traces.iter().peekable();
         for id in ids {
             let Some(trace) = traces.next_if(|trace| trace.id == *id) else {
@@ -188,9 +192,11 @@ impl TraceBatch {
             return Ok(vec![pool.run_unless_short(true, move || run(&self, 0..self.len())).await?]);
         }
         let chunk_len = self.len().div_ceil(pool.threads().max(1)).max(1);
-        let (batch, run) = (Arc::new(self), Arc::new(run));
+        let batch = Arc::new(self);
+        let run = Arc::new(run);
         let jobs = (0..batch.len()).step_by(chunk_len).map(|start| {
-            let (batch, run) = (batch.clone(), run.clone());
+            let batch = batch.clone();
+            let run = run.clone();
             pool.run(move || run(&batch, start..(start + chunk_len).min(batch.len())))
         });
         try_join_all(jobs).await
@@ -257,7 +263,8 @@ fn sort_versions(positions: &[SpanPosition], runs: &[SpanRun], keys: &mut Vec<Sp
         let SpanPosition { run: at, row } = *position;
         let run = runs.get(at as usize)?;
         let span = SpanRef::new(&run.spans.columns, row as usize);
-        let (stream, arrival) = (run.stream.fingerprint, run.spans.arrival);
+        let stream = run.stream.fingerprint;
+        let arrival = run.spans.arrival;
         Some(SpanKey {
             start_ns: span.start_ns(),
             id: span.id(),

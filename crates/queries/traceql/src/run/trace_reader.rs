@@ -90,7 +90,8 @@ impl<'a> TraceReader<'a> {
         limit_hint: Option<usize>,
     ) -> Self {
         let range = passes.iter().map(|(range, _)| *range).reduce(TimeRange::hull).unwrap_or(TimeRange::ALL);
-        let (candidates, columns) = (Candidates::new(fetcher, passes, limit_hint), columns.with_relations());
+        let candidates = Candidates::new(fetcher, passes, limit_hint);
+        let columns = columns.with_relations();
         Self {
             fetcher,
             candidates,

@@ -19,7 +19,8 @@ fn passes(filter: &str) -> Vec<bool> {
         ..Span::default()
     });
     let rows = spans.iter().map(|span| {
-        let (mut body, metadata) = (Vec::new(), span.metadata());
+        let mut body = Vec::new();
+        let metadata = span.metadata();
         span.encode_body(&mut body);
         (body, metadata)
     });

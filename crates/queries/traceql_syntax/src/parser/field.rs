@@ -82,7 +82,8 @@ impl Operators for FieldExpressions<'_, '_> {
         self.0.nesting.leave();
         let depth = tree_depth(left.depth, right.depth)?;
         let has_field = left.has_field || right.has_field;
-        let (left_type, right_type) = (left.ty, right.ty);
+        let left_type = left.ty;
+        let right_type = right.ty;
         let binary = FieldBinary { op, left: left.expr, right: right.expr };
         if let Some(field) = compared_with_nil(&binary).filter(|field| is_never_missing(field)) {
             let message = format!("{field} = nil selects nothing: every span has {field}");
@@ -92,7 +93,8 @@ impl Operators for FieldExpressions<'_, '_> {
         match types::binary_type(op, left_type, right_type) {
             Some(ty) => Ok(TypedExpr { expr, ty, depth, has_field }),
             None => {
-                let (left, right) = (left_type.name(), right_type.name());
+                let left = left_type.name();
+                let right = right_type.name();
                 let act = if matches!(op, FieldOp::Compare(_)) { "compare" } else { "join" };
                 let message = format!("{op} cannot {act} {left} and {right}: {expr}");
                 Err(parse_error(position, &message))

@@ -210,7 +210,8 @@ fn combine_metrics(op: Arithmetic, left: AnyExpr, right: AnyExpr) -> Result<AnyE
     if matches!(op, Arithmetic::Mod | Arithmetic::Pow) {
         return Err(Error::invalid(format!("{} cannot join series: only + - * / can", op.text())));
     }
-    let (left, right) = (metrics_operand(op, left)?, metrics_operand(op, right)?);
+    let left = metrics_operand(op, left)?;
+    let right = metrics_operand(op, right)?;
     Ok(AnyExpr::Metrics(MetricsExpr::Binary(Box::new(MetricsBinary { op, left, right }))))
 }
 

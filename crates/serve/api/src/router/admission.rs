@@ -44,7 +44,8 @@ pub async fn admit(
             return Err(too_large(&bytes.to_string()));
         }
         // A small body is read before its turn, so that a stalled client does not block other requests.
-        let (resources, mut content) = (context.request_resources(&tenant), Vec::new());
+        let resources = context.request_resources(&tenant);
+        let mut content = Vec::new();
         let has_ended = read_up_to(&mut body, &mut content, SMALL_BODY_BYTES_MAX.min(limit.value)).await?;
         let bytes = if has_ended { content.len() as u64 } else { declared_bytes.unwrap_or(limit.value) };
         let turn = resources.take_turn(kind, bytes).await?;

@@ -71,7 +71,8 @@ impl Handler<(), Context> for Endpoint {
                 },
                 None => request,
             };
-            let ((mut parts, body), guard) = (request.into_parts(), DeliveryGuard::default());
+            let (mut parts, body) = request.into_parts();
+            let guard = DeliveryGuard::default();
             parts.extensions.insert(guard.delivery());
             let entry = effect
                 .audit_kind()

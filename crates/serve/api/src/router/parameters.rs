@@ -45,7 +45,8 @@ pub fn is_destructive(methods: &[Method], effect: Effect) -> bool {
 pub async fn check(request: Request, effect: Effect, known: Names) -> HttpResult<Request> {
     let mut pairs = Vec::new();
     form::decode(query_of(request.uri(), request.headers()), &mut pairs)?;
-    let (in_url, is_form) = (pairs.len(), api_common::params::is_form(request.headers()));
+    let in_url = pairs.len();
+    let is_form = api_common::params::is_form(request.headers());
     let (parts, mut body) = request.into_parts();
     let has_dry_run = known.contains(&"dry_run");
     if is_form || has_dry_run {

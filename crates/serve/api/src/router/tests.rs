@@ -150,7 +150,8 @@ async fn every_endpoint_that_stores_refuses_a_large_body_and_a_high_rate() {
     let router = http(&context, "");
     for (index, row) in rows(&context).iter().enumerate() {
         let Some((kind, _)) = row.effect.limits() else { continue };
-        let (tenant, of_kind) = (Tenant::new(&format!("tenant-{index}")).unwrap(), kind.limits(&limits));
+        let tenant = Tenant::new(&format!("tenant-{index}")).unwrap();
+        let of_kind = kind.limits(&limits);
         let Limit { setting, value } = of_kind.request_bytes;
         let body = bytes::Bytes::from(vec![b' '; value as usize + 1]);
         let (status, text) = ask(&router, row, &tenant, body.clone().into()).await;
@@ -169,7 +170,8 @@ async fn every_endpoint_that_stores_refuses_a_large_body_and_a_high_rate() {
 
 #[test]
 fn the_reference_has_the_limits_of_every_kind() {
-    let (page, limits) = (page("limits.md"), Limits::default());
+    let page = page("limits.md");
+    let limits = Limits::default();
     let grouped = |number: u64| match number {
         ..1000 => number.to_string(),
         _ => format!("{},{:03}", number / 1000, number % 1000),
@@ -194,7 +196,8 @@ fn the_reference_has_the_limits_of_every_kind() {
 #[tokio::test(start_paused = true)]
 async fn clients_that_stall_hold_up_no_other_request() {
     let context = context(Limits::default());
-    let (router, tenant) = (http(&context, ""), Tenant::single());
+    let router = http(&context, "");
+    let tenant = Tenant::single();
     let row = rows(&context).into_iter().find(|row| row.effect == Stores(Alert)).unwrap();
     let stalled = [10, 1 << 20].map(|bytes| [bytes; 20]).concat().into_iter().map(|bytes| {
         let start = futures_util::stream::iter([Ok::<_, axum::Error>(vec![b' '; bytes])]);

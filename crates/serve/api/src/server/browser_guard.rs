@@ -58,7 +58,8 @@ impl BrowserRules {
 
     /// Returns the `Origin` of `request` if it is a cross-origin query from an allowed origin.
     fn query_origin(&self, request: &Request) -> Option<HeaderValue> {
-        let (allowed, headers) = (self.query_origins.as_ref()?, request.headers());
+        let allowed = self.query_origins.as_ref()?;
+        let headers = request.headers();
         let origin = headers.get(header::ORIGIN)?;
         // The expression may also cover the server's own UI, which must keep its session.
         let is_allowed = Guard::of(request.extensions()).dialect == Dialect::Query

@@ -103,7 +103,9 @@ impl Drop for InFlightRequest<'_> {
         for metric in [Some(&DURATION), metric_of_product(&self.route)].into_iter().flatten() {
             self.context.registry().histogram(metric, &labels).observe(elapsed.as_secs_f64());
         }
-        let (method, path, status) = (&self.method, &self.path, self.status.as_u16());
+        let method = &self.method;
+        let path = &self.path;
+        let status = self.status.as_u16();
         tracing::debug!(method, path, status, ?elapsed, "request");
     }
 }

@@ -24,7 +24,8 @@ const BEARER_CHALLENGE: HeaderValue = HeaderValue::from_static("Bearer realm=\"T
 /// Middleware that authenticates each request and attaches its caller, from which [`api_common::tenant`] derives the permissions. A request
 /// that is still running when its token or session ends is aborted.
 pub async fn require_token(State(context): State<Context>, mut request: Request, next: Next) -> Response {
-    let (config, tokens) = (context.config(), &context.access().tokens);
+    let config = context.config();
+    let tokens = &context.access().tokens;
     let load_balancers = &config.trefoil.sign_in.forwarded_for_networks;
     if let Some(client) = ForwardedFor::of(request.extensions(), request.headers(), load_balancers) {
         request.extensions_mut().insert(client);

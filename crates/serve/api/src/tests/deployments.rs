@@ -25,7 +25,8 @@ fn span(version: &str, seconds_ago: i64) -> Value {
     let attribute = |key: &str, value: &str| json!({"key": key, "value": {"stringValue": value}});
     let resource =
         json!({"attributes": [attribute("service.name", "cart"), attribute("service.version", version)]});
-    let (start_ns, id) = ((NOW_S - seconds_ago) * SECOND_NS, format!("{seconds_ago:016x}"));
+    let start_ns = (NOW_S - seconds_ago) * SECOND_NS;
+    let id = format!("{seconds_ago:016x}");
     let span = json!({
         "traceId": format!("{id}{id}"), "spanId": id, "name": "get",
         "startTimeUnixNano": start_ns.to_string(), "endTimeUnixNano": (start_ns + 1000).to_string(),
@@ -75,7 +76,8 @@ async fn the_filter_applies_before_the_limit_and_a_cut_is_declared() {
         parts.core.clock = Clock::manual(NOW_S * SECOND_NS);
         parts.core.limits = limits.fixed();
     });
-    let (router, path) = (crate::router::http(&context, ""), "/trefoil/api/v1/deployments");
+    let router = crate::router::http(&context, "");
+    let path = "/trefoil/api/v1/deployments";
     // The versions lie in different slices.
     for (version, days_ago) in [("1", 28), ("2", 20), ("3", 10)] {
         assert_eq!(post(&router, "/v1/traces", span(version, days_ago * DAY_S)).await.0, StatusCode::OK);
@@ -127,8 +129,8 @@ async fn namesakes_keep_their_plain_name_and_get_a_display_name() {
     let fields = |list: &Value, names: [&str; 2]| {
         json!(Vec::from_iter(list.as_array().unwrap().iter().map(|one| names.map(|name| &one[name]))))
     };
-    let (both, shop) =
-        (json!([["api", "api (shop)"], ["api", "api (staging)"]]), json!([["api", "api (shop)"]]));
+    let both = json!([["api", "api (shop)"], ["api", "api (staging)"]]);
+    let shop = json!([["api", "api (shop)"]]);
     for (service, expected) in [("api", &both), ("api%20(shop)", &shop)] {
         let deployments = get(&format!("deployments?service={service}")).await;
         assert_eq!(&fields(&deployments["deployments"], ["service", "displayName"]), expected);
@@ -141,7 +143,8 @@ async fn namesakes_keep_their_plain_name_and_get_a_display_name() {
         );
     }
     let answer = get("findings?service=api%20(staging)").await;
-    let (finding, lines) = (&answer["findings"][0], r#"{service_name="api", namespace="staging"}"#);
+    let finding = &answer["findings"][0];
+    let lines = r#"{service_name="api", namespace="staging"}"#;
     assert_eq!([&finding["service"], &finding["displayNames"]["service"]], ["api", "api (staging)"]);
     assert!(finding["evidence"][0]["query"]["text"].as_str().unwrap().starts_with(lines), "{finding}");
     let row = &answer["services"][0];

@@ -257,8 +257,8 @@ async fn grafanactl_pushes_and_pulls_objects() {
 
     let (status, created) = client.call("POST", DASHBOARDS, dashboard("Orders", "O")).await;
     assert_eq!((status, &created["metadata"]["resourceVersion"]), (201, &json!("1")));
-    let (orders, options) =
-        (format!("{DASHBOARDS}/Orders"), json!({"kind": "DeleteOptions", "dryRun": ["All"]}));
+    let orders = format!("{DASHBOARDS}/Orders");
+    let options = json!({"kind": "DeleteOptions", "dryRun": ["All"]});
     assert_eq!((client.call("DELETE", &orders, options).await.0, client.get(&orders).await.0), (200, 200));
     assert_eq!(created["metadata"]["annotations"]["grafana.app/managedBy"], "kubectl");
     let (status, error) = client.call("POST", DASHBOARDS, dashboard("Orders", "O")).await;

@@ -25,14 +25,16 @@ const NOW_NS: i64 = 1_741_640_400_000_000_000;
 fn export_of(records: &[(u64, &str)]) -> Vec<u8> {
     let mut scope = Vec::new();
     for (time_ns, text) in records {
-        let (mut value, mut record) = (Vec::new(), Vec::new());
+        let mut value = Vec::new();
+        let mut record = Vec::new();
         put_bytes(&mut value, 1, text.as_bytes());
         record.push(1 << 3 | 1);
         record.extend_from_slice(&time_ns.to_le_bytes());
         put_bytes(&mut record, 5, &value);
         put_bytes(&mut scope, 2, &record);
     }
-    let (mut resource, mut request) = (Vec::new(), Vec::new());
+    let mut resource = Vec::new();
+    let mut request = Vec::new();
     put_bytes(&mut resource, 2, &scope);
     put_bytes(&mut request, 1, &resource);
     request
@@ -166,7 +168,9 @@ async fn points_are_stored_and_rejected_ones_reported() {
     // Two sums with one point each. The second has delta temporality, which is rejected.
     let mut scope = Vec::new();
     for (name, temporality) in [("kept", 2), ("delta", 1)] {
-        let (mut point, mut sum, mut metric) = (vec![3 << 3 | 1], Vec::new(), Vec::new());
+        let mut point = vec![3 << 3 | 1];
+        let mut sum = Vec::new();
+        let mut metric = Vec::new();
         point.extend_from_slice(&(NOW_NS as u64).to_le_bytes());
         put_bytes(&mut sum, 1, &point);
         put_varint(&mut sum, 2, temporality);
@@ -174,7 +178,8 @@ async fn points_are_stored_and_rejected_ones_reported() {
         put_bytes(&mut metric, 7, &sum);
         put_bytes(&mut scope, 2, &metric);
     }
-    let (mut resource, mut message) = (Vec::new(), Vec::new());
+    let mut resource = Vec::new();
+    let mut message = Vec::new();
     put_bytes(&mut resource, 2, &scope);
     put_bytes(&mut message, 1, &resource);
     let called = call(&store, EXPORT_METRICS, None, framed(0, &message)).await;
@@ -188,7 +193,10 @@ async fn points_are_stored_and_rejected_ones_reported() {
 #[tokio::test]
 async fn lines_are_stored_as_by_lokis_distributor() {
     let store = MemoryStore::new();
-    let (mut time, mut entry, mut stream, mut push) = (Vec::new(), Vec::new(), Vec::new(), Vec::new());
+    let mut time = Vec::new();
+    let mut entry = Vec::new();
+    let mut stream = Vec::new();
+    let mut push = Vec::new();
     put_varint(&mut time, 1, NOW_NS as u64 / 1_000_000_000);
     put_bytes(&mut entry, 1, &time);
     put_bytes(&mut entry, 2, b"a line");
@@ -204,13 +212,16 @@ async fn lines_are_stored_as_by_lokis_distributor() {
 #[tokio::test]
 async fn spans_of_jaegers_agents_are_stored() {
     let store = MemoryStore::new();
-    let (mut time, mut span, mut process) = (Vec::new(), Vec::new(), Vec::new());
+    let mut time = Vec::new();
+    let mut span = Vec::new();
+    let mut process = Vec::new();
     put_varint(&mut time, 1, NOW_NS as u64 / 1_000_000_000);
     put_bytes(&mut span, 1, &[1; 16]);
     put_bytes(&mut span, 2, &[1; 8]);
     put_bytes(&mut span, 6, &time);
     put_bytes(&mut process, 1, b"shop");
-    let (mut batch, mut request) = (Vec::new(), Vec::new());
+    let mut batch = Vec::new();
+    let mut request = Vec::new();
     put_bytes(&mut batch, 1, &span);
     put_bytes(&mut batch, 2, &process);
     put_bytes(&mut request, 1, &batch);

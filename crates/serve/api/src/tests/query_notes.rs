@@ -67,7 +67,8 @@ async fn only_a_size_that_rounding_changes_causes_a_warning() {
 
 #[tokio::test]
 async fn searches_and_joins_state_their_limits_without_a_warning() {
-    let (router, join) = (router().await, r#"{a="b"} | trace in logql({a="c"})"#);
+    let router = router().await;
+    let join = r#"{a="b"} | trace in logql({a="c"})"#;
     for (path, query) in [(LOGS, join), (METRICS, &format!("logql(rate({join} [1m]))"))] {
         let (body, notes) = get(&router, path, query).await;
         assert!(notes.contains("no stored spans") && body["warnings"].is_null(), "{query}: {notes}");

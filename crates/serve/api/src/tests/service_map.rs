@@ -31,7 +31,8 @@ const OTHER_SPANS: &str = r#"[
 
 /// A server that has counted each of `pushes`.
 async fn server(limits: Limits, pushes: &[&str]) -> Router {
-    let (store, clock) = (Arc::new(MemoryStore::new()), Clock::manual(NOW_S * SECOND_NS));
+    let store = Arc::new(MemoryStore::new());
+    let clock = Clock::manual(NOW_S * SECOND_NS);
     let mut context = Context::with_store(store.clone(), Pool::new(1).unwrap());
     context = context.with(|parts| parts.core.clock = clock.clone());
     let metrics = SpanMetrics::new(store, limits.fixed(), clock.clone(), context.registry().clone(), None);

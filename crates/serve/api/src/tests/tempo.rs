@@ -173,7 +173,8 @@ async fn with_branches() -> Context {
 #[tokio::test]
 async fn a_filter_selects_spans_of_a_trace_with_their_relatives() {
     let context = with_branches().await;
-    let (failed, both) = (query("{ .http.status_code = 500 }"), query(" { .http.status_code > 0 } "));
+    let failed = query("{ .http.status_code = 500 }");
+    let both = query(" { .http.status_code > 0 } ");
     for (q, others, expected) in [
         ("", "&match_depth=x", "123456"),
         (&*failed, "", "3"),
@@ -400,7 +401,8 @@ async fn invalid_metrics_queries_have_clear_errors() {
 #[tokio::test]
 async fn every_path_answers_without_the_tempo_prefix_as_with_it() {
     let context = filled().await;
-    let (start, end) = (format!("start={}", NOW_S - 3600), format!("end={NOW_S}"));
+    let start = format!("start={}", NOW_S - 3600);
+    let end = format!("end={NOW_S}");
     let filters = [
         "q=%7B%7D",
         "q=",

@@ -35,7 +35,8 @@ async fn router_with_spans() -> Router {
             "duration": 1000 * at, "localEndpoint": {"serviceName": "shop"}, "tags": {"user": format!("u{at}")},
         })
     };
-    let (router, spans) = (crate::router::http(&context, ""), (1..=600).map(span).collect::<Value>());
+    let router = crate::router::http(&context, "");
+    let spans = (1..=600).map(span).collect::<Value>();
     send(&router, Request::post("/api/v2/spans").body(Body::from(spans.to_string())).unwrap()).await;
     router
 }
@@ -57,7 +58,8 @@ async fn call_grpc(router: &Router, method: &str, message: &[u8]) -> Bytes {
 
 /// Number of series, status and message of a response in protobuf.
 fn summary(message: &[u8]) -> (usize, u64, String) {
-    let (mut reader, mut summary) = (FieldReader::new(message, "response"), (0, 0, String::new()));
+    let mut reader = FieldReader::new(message, "response");
+    let mut summary = (0, 0, String::new());
     while let Some(field) = reader.next_field().unwrap() {
         match field {
             (1, _) => summary.0 += 1,
@@ -143,7 +145,9 @@ async fn since_counts_from_now_if_the_end_is_in_the_future() {
 
 #[tokio::test]
 async fn unaligned_steps_have_the_values_of_instant_queries() {
-    let (router, query, start_s) = (router_with_spans().await, "{} | max_over_time(duration)", NOW_S - 1337);
+    let router = router_with_spans().await;
+    let query = "{} | max_over_time(duration)";
+    let start_s = NOW_S - 1337;
     let parameters = format!("start={}&end={}&step=600s&align=false", start_s - 7, start_s + 1200);
     let (chart, _) = get_json(&router, &url("query_range", query, &parameters)).await;
     let mut expected = Vec::new();

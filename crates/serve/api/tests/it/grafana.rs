@@ -95,7 +95,8 @@ async fn alerting_finds_that_rules_can_be_listed_but_not_edited() {
 #[tokio::test]
 async fn drilldown_starts() {
     let app = small().await;
-    let (source, api) = ("grafana-lokiexplore-app", "/loki/api/v1");
+    let source = "grafana-lokiexplore-app";
+    let api = "/loki/api/v1";
     let limits = ok(&app, source, &format!("{api}/drilldown-limits")).await;
     assert_eq!(limits["pattern_ingester_enabled"], json!(true));
     assert_eq!(limits["limits"]["volume_enabled"], json!(true));

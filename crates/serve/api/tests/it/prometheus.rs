@@ -228,7 +228,8 @@ async fn remote_read_returns_samples() {
     use wire::protobuf::{put_bytes, put_varint};
     let mut body = Vec::new();
     for metric in ["requests_total", "latency", "none"] {
-        let (mut matcher, mut query) = (Vec::new(), Vec::new());
+        let mut matcher = Vec::new();
+        let mut query = Vec::new();
         put_bytes(&mut matcher, 2, b"__name__");
         put_bytes(&mut matcher, 3, metric.as_bytes());
         put_varint(&mut query, 1, (BASE_S * 1000 + 10_000) as u64);
@@ -246,7 +247,8 @@ async fn remote_read_returns_samples() {
     let body = response.into_body().collect().await.unwrap().to_bytes();
     let body = snap::raw::Decoder::new().decompress_vec(&body).unwrap();
     // Each result is a message in field 1 with the same fields as a write request.
-    let (mut rest, mut results) = (&body[..], Vec::new());
+    let mut rest = &body[..];
+    let mut results = Vec::new();
     while let [0x0a, after @ ..] = rest {
         rest = after;
         let result = model::varint::take_bytes(&mut rest).unwrap();

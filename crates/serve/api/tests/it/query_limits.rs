@@ -23,8 +23,8 @@ const SPAN_RATE: &str = "q=%7B%7D%7Crate()";
 /// traces of four spans.
 async fn server(limits: Limits) -> Router {
     let store = MemoryStore::new();
-    let (mut batch, body) =
-        (BatchBuilder::new(Tenant::single(), Signal::Sample, 0), model::sample::float_body(1.0));
+    let mut batch = BatchBuilder::new(Tenant::single(), Signal::Sample, 0);
+    let body = model::sample::float_body(1.0);
     for hours in 0..3 {
         let labels = Labels::from_pairs([("__name__", "up"), ("pod", &hours.to_string())]);
         let row = RowRef { ts_ns: START * S - hours * HOUR_NS, body: &body, metadata: LabelsRef::EMPTY };
@@ -64,8 +64,8 @@ fn length(list: &Value) -> usize {
 
 #[tokio::test]
 async fn thirteen_months_are_within_the_default_limits() {
-    let (app, range) =
-        (server(Limits::default()).await, format!("start={}&end={START}", START - 397 * 86_400));
+    let app = server(Limits::default()).await;
+    let range = format!("start={}&end={START}", START - 397 * 86_400);
     for path in [
         "/loki/api/v1/query_range?query=%7Bapp%3D%22shop%22%7D",
         "/loki/api/v1/labels?",
@@ -162,7 +162,8 @@ async fn searches_have_the_tenants_defaults_and_limits() {
         search_max_spans_per_span_set: spans_max,
         ..Limits::default()
     };
-    let (bounded, unbounded) = (server(limits(4, 2)).await, server(limits(0, 0)).await);
+    let bounded = server(limits(4, 2)).await;
+    let unbounded = server(limits(0, 0)).await;
     let path = |parameters| format!("/tempo/api/search?{ALL_SPANS}&{parameters}");
     for (app, parameters, expected) in [
         (&bounded, "", (2, 1)),

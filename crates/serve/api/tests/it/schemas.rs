@@ -103,7 +103,8 @@ async fn check(app: &Router, dialect: Dialect, rows: &[(String, Schema, &str)]) 
 #[tokio::test]
 async fn tempo() {
     let app = app().await;
-    let (start, end) = (START - 600, START + 60);
+    let start = START - 600;
+    let end = START + 60;
     let times = format!("start={start}&end={end}");
     let search = |query: &str| format!("/tempo/api/search?q={query}&{times}&spss=100");
     let metrics = |kind: &str, query: &str| {
@@ -141,8 +142,8 @@ async fn tempo() {
 async fn loki() {
     let app = app().await;
     let path = |path: &str, query: &str| format!("/loki/api/v1/{path}?{RANGE}&query={query}");
-    let (selector, count) =
-        ("%7Bapp%3D~%22.%2B%22%7D", "sum%20by%20(app)%20(count_over_time(%7Bapp%3D~%22.%2B%22%7D%5B1m%5D))");
+    let selector = "%7Bapp%3D~%22.%2B%22%7D";
+    let count = "sum%20by%20(app)%20(count_over_time(%7Bapp%3D~%22.%2B%22%7D%5B1m%5D))";
     let rows: [(String, Schema, &str); 12] = [
         (path("query_range", selector), loki::streams, "n=1"),
         (path("query_range", count), loki::matrix, "values"),
@@ -163,7 +164,8 @@ async fn loki() {
 #[tokio::test]
 async fn prometheus() {
     let app = app().await;
-    let (start, end) = (START, START + 60);
+    let start = START;
+    let end = START + 60;
     let path = |path: &str, query: &str| {
         format!("/prometheus/api/v1/{path}?query={query}&time={end}&start={start}&end={end}&step=10")
     };

@@ -202,7 +202,8 @@ async fn a_tail_sends_lines_in_the_order_of_their_time() {
 
 #[tokio::test]
 async fn tails_and_contexts_order_the_lines_of_one_time_as_lists_do() {
-    let (running, query) = (plain().await, "query=%7Bapp%3D~%22.%2B%22%7D%7Clogfmt");
+    let running = plain().await;
+    let query = "query=%7Bapp%3D~%22.%2B%22%7D%7Clogfmt";
     let mut live = running.tail(&format!("/loki/api/v1/tail?{query}")).await;
     assert!(matches!(live.0.next().await.unwrap().unwrap(), Message::Ping(_)));
     let mut batch = BatchBuilder::new(Tenant::single(), Signal::Line, 0);
@@ -263,7 +264,8 @@ impl model::Follow for UnreachableStore {
 async fn a_tail_tells_of_missing_lines_without_waiting_for_a_line() {
     let running =
         Running::start_with(|parts| parts.core.stores.logs.select = Arc::new(UnreachableStore)).await;
-    let (reason, now_ns) = ("all ingesters are down", (START_NS + 60 * SECOND_NS).to_string());
+    let reason = "all ingesters are down";
+    let now_ns = (START_NS + 60 * SECOND_NS).to_string();
     let dropped = json!({"timestamp": now_ns, "labels": {"trefoil_warning": reason}});
     let frame = running.tail(&format!("/loki/api/v1/tail?{QUERY}")).await.frame().await;
     assert_eq!(frame, json!({"streams": [], "dropped_entries": [dropped], "warnings": [reason]}));
@@ -394,7 +396,8 @@ async fn http2_works_without_tls() {
 #[tokio::test]
 async fn a_query_is_cancelled_when_its_client_disconnects() {
     let store = Arc::new(BrokenStore::default());
-    let (started, cancelled) = (store.started.clone(), store.cancelled.clone());
+    let started = store.started.clone();
+    let cancelled = store.cancelled.clone();
     let running = Running::start_with(|parts| parts.core.stores.logs.select = store).await;
     let mut client = TcpStream::connect(running.address).await.unwrap();
     client.write_all(b"GET /loki/api/v1/labels HTTP/1.1\r\nHost: x\r\n\r\n").await.unwrap();
@@ -410,7 +413,8 @@ async fn a_query_is_cancelled_when_its_client_disconnects() {
 #[tokio::test]
 async fn shutdown_ends_running_queries() {
     let store = Arc::new(BrokenStore::default());
-    let (started, cancelled) = (store.started.clone(), store.cancelled.clone());
+    let started = store.started.clone();
+    let cancelled = store.cancelled.clone();
     let running = Running::start_with(|parts| parts.core.stores.logs.select = store).await;
     let mut client = TcpStream::connect(running.address).await.unwrap();
     client.write_all(b"GET /loki/api/v1/labels HTTP/1.1\r\nHost: x\r\n\r\n").await.unwrap();

@@ -128,7 +128,9 @@ async fn the_token_names_the_tenant() {
 #[tokio::test]
 async fn tokens_permit_only_their_kind_of_request() {
     let server = Server::start().await;
-    let (reader, writer, administrator) = (&server.reader_of_a, &server.writer_of_a, &server.administrator);
+    let reader = &server.reader_of_a;
+    let writer = &server.writer_of_a;
+    let administrator = &server.administrator;
     let labels = format!("{API}/labels?{RANGE}");
     for (method, path, of_reader, of_writer, of_administrator) in [
         ("GET", labels.as_str(), 200, 403, 403),

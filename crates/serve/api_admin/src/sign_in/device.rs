@@ -19,17 +19,16 @@ const POLL_SECONDS: u32 = 2;
 
 /// `POST /trefoil/api/v1/device/code`. The `client_id` becomes the name of the token.
 pub async fn code(request: SignInRequest, uri: Uri, headers: HeaderMap, body: Bytes) -> HttpResult {
-    let (config, name) = (request.context.config(), field(&body, "client_id")?);
+    let config = request.context.config();
+    let name = field(&body, "client_id")?;
     if name.trim().is_empty() {
         return Ok(oauth_error("invalid_request"));
     }
     let codes = request.sign_in.start_device(&name, &request.client).await?;
     let page = match external_url(config) {
         "" => {
-            let (scheme, prefix) = (
-                if config.server.http_tls_config.is_set() { "https" } else { "http" },
-                config.server.http_path_prefix.trim_end_matches('/'),
-            );
+            let scheme = if config.server.http_tls_config.is_set() { "https" } else { "http" };
+            let prefix = config.server.http_path_prefix.trim_end_matches('/');
             format!("{scheme}://{}{prefix}/ui/device", cors::host(&uri, &headers))
         }
         url => format!("{url}/ui/device"),

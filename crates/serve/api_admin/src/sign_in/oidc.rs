@@ -15,8 +15,8 @@ use sessions::{CallbackOutcome, OidcRedirect};
 
 /// `GET /trefoil/api/v1/oidc/start`
 pub async fn start(request: SignInRequest, uri: Uri, headers: HeaderMap) -> HttpResult {
-    let (config, return_to) =
-        (request.context.config(), field(uri.query().unwrap_or_default().as_bytes(), "return_to")?);
+    let config = request.context.config();
+    let return_to = field(uri.query().unwrap_or_default().as_bytes(), "return_to")?;
     let mut response = match request.sign_in.start_oidc(&return_to).await {
         Ok(redirect) => to_provider(config, redirect),
         Err(error) => failure_page(config, &error.into()),
@@ -27,11 +27,13 @@ pub async fn start(request: SignInRequest, uri: Uri, headers: HeaderMap) -> Http
 
 /// `GET /trefoil/api/v1/oidc/callback`
 pub async fn callback(request: SignInRequest, uri: Uri, headers: HeaderMap) -> HttpResult {
-    let (config, query, mut parameters) =
-        (request.context.config(), uri.query().unwrap_or_default().as_bytes(), Vec::new());
+    let config = request.context.config();
+    let query = uri.query().unwrap_or_default().as_bytes();
+    let mut parameters = Vec::new();
     form::decode(query, &mut parameters)?;
     let flow = Cookie::flow(config, &field(query, "state")?);
-    let (cookie, browser) = (flow.get(&headers).unwrap_or_default(), Cookie::browser(config).get(&headers));
+    let cookie = flow.get(&headers).unwrap_or_default();
+    let browser = Cookie::browser(config).get(&headers);
     let outcome = request.sign_in.finish_oidc(&parameters, cookie, browser, &request.client).await;
     let mut response = match outcome {
         Ok(CallbackOutcome::SignedIn { session, return_to, browser }) => {

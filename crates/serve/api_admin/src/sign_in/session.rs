@@ -35,7 +35,8 @@ struct SignInForm {
 
 /// `GET`: the methods of sign-in, and the caller with their permissions. It needs no credentials.
 pub async fn get(State(context): State<Context>, mut request: Parts) -> HttpResult {
-    let (config, mut warnings) = (context.config(), Vec::new());
+    let config = context.config();
+    let mut warnings = Vec::new();
     let settings = &config.trefoil.sign_in;
     let caller = match authentication::authenticate(&context, &mut request).await {
         Ok(caller) => Some(caller),
@@ -50,8 +51,9 @@ pub async fn get(State(context): State<Context>, mut request: Parts) -> HttpResu
             None
         }
     };
-    let (mut expires, mut can_sign_out) =
-        (None, config.has_sign_in_form() && Cookie::session(config).get(&request.headers).is_some());
+    let mut expires = None;
+    let mut can_sign_out =
+        config.has_sign_in_form() && Cookie::session(config).get(&request.headers).is_some();
     if let Some(Caller { evidence: Evidence::Person(sign_in, proof), .. }) = &caller {
         can_sign_out &= !matches!(**proof, Proof::Proxy(_));
         if let Proof::Credential(id) = &**proof
@@ -146,7 +148,8 @@ fn rule_folders_json(principal: &Principal, tenant: &Tenant) -> Value {
 
 /// `POST`: signs in with a password, or with a token.
 pub async fn sign_in(State(context): State<Context>, request: Parts, body: Bytes) -> HttpResult {
-    let (cookie, client) = (session_cookie(&context, &request.headers)?, client_of(&request));
+    let cookie = session_cookie(&context, &request.headers)?;
+    let client = client_of(&request);
     let SignInForm { user, password, token } = parse(&body)?;
     let mut response = StatusCode::NO_CONTENT.into_response();
     if let Some(token) = token {
@@ -189,7 +192,8 @@ async fn check_token(access: &Access, client: String, token: &str) -> HttpResult
 
 /// `DELETE`: ends the session of the cookie, or the personal token in the header. A token in the cookie stays valid.
 pub async fn sign_out(State(context): State<Context>, request: Parts) -> HttpResult {
-    let (cookie, headers) = (session_cookie(&context, &request.headers)?, &request.headers);
+    let cookie = session_cookie(&context, &request.headers)?;
+    let headers = &request.headers;
     let of_header = || Proof::of_personal_token(&credentials(headers)?.1);
     let ended =
         match (&context.access().sign_in, cookie.get(headers).map_or_else(of_header, Proof::of_session)) {

@@ -38,7 +38,8 @@ const HIDDEN_CONFIG: &str = "route:\n  receiver: hidden\nreceivers:\n- name: hid
 /// `POST /api/v2/alerts`: receives alerts from a client.
 pub async fn post(State(context): State<Context>, tenants: Tenants, body: Bytes) -> HttpResult {
     let alertmanager = alertmanager(&context, &tenants).await?;
-    let (receiver, mut accepted) = (alertmanager.clone(), AcceptedAlerts::default());
+    let receiver = alertmanager.clone();
+    let mut accepted = AcceptedAlerts::default();
     let (result, accepted) =
         base::task::run_blocking(move || (put(&receiver, &body, &mut accepted), accepted)).await;
     // A script posts an alert only once, so it must survive a restart or a takeover.
@@ -71,7 +72,8 @@ pub async fn alerts(State(context): State<Context>, tenants: Tenants, params: Pa
 /// `GET /api/v2/alerts/groups`. A single group can contain every alert, so the response is streamed one alert at a time.
 pub async fn groups(State(context): State<Context>, tenants: Tenants, params: Params) -> HttpResult {
     let alertmanager = alertmanager(&context, &tenants).await?;
-    let (mut members, mut open) = (alertmanager.list_groups(filter(&params, &tenants)?), None);
+    let mut members = alertmanager.list_groups(filter(&params, &tenants)?);
+    let mut open = None;
     let write = move |buffer: &mut Vec<u8>| -> base::Result<bool> {
         let Some((group, status)) = members.next() else {
             match &open {
@@ -253,7 +255,8 @@ struct StatusJson<'a> {
 
 impl Serialize for ListedAlert {
     fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let (status, alert) = (&self.0, &self.0.alert);
+        let status = &self.0;
+        let alert = &self.0.alert;
         let fingerprint = |fingerprint: &u64| format!("{fingerprint:016x}");
         let acknowledgement = status.acknowledgement.as_ref();
         let json = AlertJson {

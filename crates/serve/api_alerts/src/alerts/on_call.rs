@@ -68,7 +68,8 @@ fn list_parts(mut schedules: OnCallList) -> WritePart {
     Box::new(move |buffer| {
         if let Some((at, shift)) = open.as_mut().and_then(Iterator::next) {
             buffer.extend_from_slice(if at > 0 { b"," } else { b"" });
-            let (start, end) = (rfc3339(shift.starts_ns), rfc3339(shift.ends_ns));
+            let start = rfc3339(shift.starts_ns);
+            let end = rfc3339(shift.ends_ns);
             write_json(buffer, &ShiftJson { cover: &shift.override_id, end, person: &shift.person, start })?;
             return Ok(true);
         }
@@ -136,7 +137,8 @@ pub async fn add_override(
     body: Bytes,
 ) -> HttpResult {
     let OverrideBody { person, start, end } = parse_body(&body)?;
-    let (starts_ns, ends_ns) = (parse_rfc3339(&start)?, parse_rfc3339(&end)?);
+    let starts_ns = parse_rfc3339(&start)?;
+    let ends_ns = parse_rfc3339(&end)?;
     let alertmanager = for_change(&context, &tenants, &schedule).await?;
     check_person(&alertmanager, &tenants, &schedule, Some(&person))?;
     let replacement = Override { id: String::new(), schedule, person, starts_ns, ends_ns, level: None };
@@ -248,7 +250,8 @@ fn escaped(text: &str) -> String {
 
 /// Formats one iCalendar line with its line break. A long line is folded: each continuation line begins with a space.
 fn folded(line: &str) -> String {
-    let (mut folded, mut bytes) = (String::with_capacity(line.len() + 2), 0);
+    let mut folded = String::with_capacity(line.len() + 2);
+    let mut bytes = 0;
     for c in line.chars() {
         if bytes + c.len_utf8() > CALENDAR_LINE_BYTES_MAX {
             folded.push_str("\r\n ");
@@ -280,7 +283,8 @@ mod tests {
             is_truncated: false,
         };
         let calendar_text = |on_call: &OnCall, person, now_ns| {
-            let (mut write, mut text) = (calendar_parts(on_call.clone(), person, now_ns), Vec::new());
+            let mut write = calendar_parts(on_call.clone(), person, now_ns);
+            let mut text = Vec::new();
             while write(&mut text).unwrap() {}
             String::from_utf8(text).unwrap()
         };

@@ -56,7 +56,8 @@ pub async fn get(
     let alertmanager = alertmanager(&context, &tenants).await?;
     let config = alertmanager.editable_config(access).await?;
     let answer = move || {
-        let (ruler, alerting) = (&context.config().ruler, &context.config().alerting);
+        let ruler = &context.config().ruler;
+        let alerting = &context.config().alerting;
         let refusal = changes.refusal(&context.reloaded_config(), &alertmanager);
         let service = context.services().alertmanager.as_ref().filter(|_| !config.is_own);
         let mut problems = config.setup.problems();

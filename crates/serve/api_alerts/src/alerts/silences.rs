@@ -27,10 +27,12 @@ const LISTED_BYTES: u64 = 96;
 
 /// `GET /api/v2/silences`: active ones first, the next to end at the top.
 pub async fn all(State(context): State<Context>, tenants: Tenants, params: Params) -> HttpResult {
-    let (now_ns, matchers) = (context.clock().now_ns(), matchers(&params)?);
+    let now_ns = context.clock().now_ns();
+    let matchers = matchers(&params)?;
     let alertmanager = alertmanager(&context, &tenants).await?;
     let policy = policy_of(&tenants)?.clone();
-    let (tenant, streams) = (tenants.single()?.clone(), policy.without_hidden_fields());
+    let tenant = tenants.single()?.clone();
+    let streams = policy.without_hidden_fields();
     let mut silences = alertmanager.silences(&streams)?;
     silences.retain(|silence| tenants.may_see(&tenant, &silence.policy));
     let reply = ListReply::new(&context, &tenant, silences.len() as u64 * LISTED_BYTES)?;
@@ -75,7 +77,8 @@ pub async fn set(State(context): State<Context>, tenants: Tenants, body: Bytes) 
 
 /// `GET /api/v2/silence/{id}`
 pub async fn get(State(context): State<Context>, tenants: Tenants, Path(id): Path<String>) -> HttpResult {
-    let (tenant, policy) = (tenants.single()?, policy_of(&tenants)?);
+    let tenant = tenants.single()?;
+    let policy = policy_of(&tenants)?;
     let alertmanager = alertmanager(&context, &tenants).await?;
     let silence = match alertmanager.silence(&id, &policy.without_hidden_fields()) {
         Ok(silence) if tenants.may_see(tenant, &silence.policy) => silence,

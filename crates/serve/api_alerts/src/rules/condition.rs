@@ -35,7 +35,8 @@ fn answer(params: &Params) -> HttpResult<Value> {
         None if is_from_page => return Err(HttpError::bad_request("from_page needs a language")),
         _ => params.get("query").to_owned(),
     };
-    let (rule, choice) = (SplitRule::parse(&text, ambiguous)?, flag(params, "fires_without_data")?);
+    let rule = SplitRule::parse(&text, ambiguous)?;
+    let choice = flag(params, "fires_without_data")?;
     let implied = rule.proposed_comparison().filter(|_| is_from_page || choice.is_some());
     match comparison(params)?.or(implied) {
         Some(comparison) => Ok(rule.with_comparison(comparison, choice)?.form()),

@@ -52,8 +52,8 @@ struct ChosenAlert {
 
 /// Lists the integrations that have a dashboard or alerts.
 pub async fn list(State(context): State<Context>, tenants: Tenants, missing: MissingData) -> HttpResult {
-    let (catalog, recogniser) =
-        (context.services().integrations.clone(), recogniser(&context, &tenants, &missing)?);
+    let catalog = context.services().integrations.clone();
+    let recogniser = recogniser(&context, &tenants, &missing)?;
     let mut recognised = Vec::new();
     for integration in in_time(recogniser.recognised(&catalog)).await? {
         recognised.push((integration.name.clone(), in_time(recogniser.stored_names(integration)).await?));
@@ -127,7 +127,8 @@ pub async fn enable(
     if let Some(receiver) = request.receiver.as_deref().filter(|name| !name.is_empty()) {
         check_receiver(&context, &tenants, receiver).await?;
     }
-    let (own_integration, own_chosen) = (integration.clone(), chosen.clone());
+    let own_integration = integration.clone();
+    let own_chosen = chosen.clone();
     let check = move |existing: &ExistingRules<'_>| {
         own_chosen.iter().try_for_each(|(alert, _)| check_unedited(&existing.state(&own_integration, alert)))
     };
@@ -166,7 +167,8 @@ pub async fn disable(
 ) -> HttpResult {
     let (_, policy) = writer(&context, &tenants, NAMESPACE, &headers)?;
     let integration = find_integration(&context, &name)?;
-    let (own_integration, own_alert) = (integration.clone(), find_alert(integration, &alert)?.clone());
+    let own_integration = integration.clone();
+    let own_alert = find_alert(integration, &alert)?.clone();
     let check = move |existing: &ExistingRules<'_>| match existing.state(&own_integration, &own_alert) {
         AlertState::EnabledBySetting(_) => {
             let text = format!(
@@ -266,7 +268,9 @@ async fn with_existing<T: Send + 'static>(
     policy: &Policy,
     read: impl FnOnce(&ExistingRules<'_>) -> HttpResult<T> + Send + 'static,
 ) -> HttpResult<T> {
-    let (services, tenant, policy) = (context.services().rules.as_ref(), tenants.single()?, policy.clone());
+    let services = context.services().rules.as_ref();
+    let tenant = tenants.single()?;
+    let policy = policy.clone();
     if services.and_then(|rules| rules.store.as_ref()).is_some_and(|store| !store.is_read()) {
         return Err(HttpError::new(StatusCode::SERVICE_UNAVAILABLE, "the rules are not read yet"));
     }
@@ -303,7 +307,8 @@ async fn edit_rules(
 fn adjusted(alert: &Alert, enabled: Option<&Rule>, threshold: Option<f64>, names: &StoredNames) -> Rule {
     let Some(enabled) = enabled else { return rule(alert, threshold, names) };
     let old_threshold = alert.threshold_in(&enabled.expr);
-    let (old, new) = (rule(alert, old_threshold, names), rule(alert, threshold.or(old_threshold), names));
+    let old = rule(alert, old_threshold, names);
+    let new = rule(alert, threshold.or(old_threshold), names);
     let mut adjusted = Rule { expr: new.expr, ..enabled.clone() };
     // Update an annotation only if it still has the text that the old threshold generated.
     let is_unedited =

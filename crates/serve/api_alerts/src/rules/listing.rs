@@ -182,13 +182,15 @@ impl ListedGroup {
     /// The field `owner` with a comma after it; empty for a group that stores none.
     pub fn owner_field(&self) -> String {
         let Some(Owner { name, policy }) = &self.group.definition.owner else { return String::new() };
-        let (name, hidden) = (self.policy.hidden().mask_text(name), Vec::from_iter(policy.hidden().names()));
+        let name = self.policy.hidden().mask_text(name);
+        let hidden = Vec::from_iter(policy.hidden().names());
         format!(r#""owner":{},"#, json!({"name": name, "selectors": policy.selectors(), "hidden": hidden}))
     }
 
     /// The group as in Prometheus' answer, with the rules at the positions `rules`, and with the fields of `more` first.
     pub fn parts(self, rules: Vec<usize>, with_alerts: bool, more: &str) -> Parts {
-        let (status, group) = (self.status(), self.group);
+        let status = self.status();
+        let group = self.group;
         let fields = json!({
             "name": group.key.name,
             "file": group.key.namespace,
@@ -238,7 +240,8 @@ fn alerts_of(
     policy: &Policy,
 ) -> Box<dyn Iterator<Item = Parts> + Send> {
     let count = status.rules.get(rule).map_or(0, |rule| rule.alerts.len());
-    let (provenance, policy) = (group.rules.get(rule).map(|rule| rule.provenance.clone()), policy.clone());
+    let provenance = group.rules.get(rule).map(|rule| rule.provenance.clone());
+    let policy = policy.clone();
     Box::new((0..count).filter_map(move |at| -> Option<Parts> {
         let alert = status.rules.get(rule)?.alerts.get(at)?;
         let view = policy.view_alert(&alert.texts.labels, provenance.as_deref())?;

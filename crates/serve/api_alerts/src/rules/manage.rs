@@ -93,7 +93,8 @@ async fn list(
     // The groups are already charged elsewhere, but each piece of the reply holds at least one whole group.
     let largest = groups.iter().map(|stored| stored.item().len()).max().unwrap_or(0);
     let reply = ListReply::new(context, tenant, (size_of_val(groups.as_slice()) + 2 * largest) as u64)?;
-    let (mut groups, mut heading) = (groups.into_iter(), Vec::new());
+    let mut groups = groups.into_iter();
+    let mut heading = Vec::new();
     let write = move |buffer: &mut Vec<u8>| {
         let Some(stored) = groups.next() else { return Ok(false) };
         if stored.heading() != heading {
@@ -182,7 +183,8 @@ pub async fn group(
     tenants: Tenants,
     Path((namespace, name)): Path<(String, String)>,
 ) -> HttpResult {
-    let (store, tenant) = (store(&context, "GetRuleGroup")?, tenants.single()?);
+    let store = store(&context, "GetRuleGroup")?;
+    let tenant = tenants.single()?;
     catch_up(&context, store, tenant, origin).await;
     let mut files = scope.file_groups(&context, tenant, Some(&namespace));
     files.retain(|group| group.key.name == name);

@@ -49,17 +49,17 @@ fn range(context: &Context, params: &Params) -> HttpResult<TimeRange> {
 
 /// `GET /trefoil/api/v1/noise`: counts alerts and messages of each rule.
 pub async fn list(State(context): State<Context>, tenants: Tenants, params: Params) -> HttpResult {
-    let (range, tenant) = (range(&context, &params)?, tenants.single()?);
-    let (resources, policy) = (context.request_resources(tenant), tenants.policy(tenant).clone());
+    let range = range(&context, &params)?;
+    let tenant = tenants.single()?;
+    let resources = context.request_resources(tenant);
+    let policy = tenants.policy(tenant).clone();
     let past = TimeRange::new(range.start_ns, range.end_ns.min(context.clock().now_ns()).max(range.start_ns));
     // One stream has the alerts of all teams, so the policy applies to each alert.
     let logs = context.stores().logs.select(&label_access::Policy::unrestricted(), context.pool());
     let rules = rules::noise::noise(&*logs, tenant, past, &resources.memory, &policy).await?;
     let alertmanager = alertmanager(&context, &tenants).await?;
-    let (messages, acknowledged) = (
-        alertmanager.messages_by_rule(range, &policy).await?,
-        alertmanager.acknowledgements_by_rule(range, &policy),
-    );
+    let messages = alertmanager.messages_by_rule(range, &policy).await?;
+    let acknowledged = alertmanager.acknowledgements_by_rule(range, &policy);
     let firing = base::task::run_blocking(move || alertmanager.firing_rules(&policy)).await;
     let held_bytes = rules.iter().map(|rule| (size_of_val(rule) + rule.name.len()) as u64).sum();
     let rules = rules.into_iter().map(move |rule| {
@@ -76,7 +76,9 @@ pub async fn list(State(context): State<Context>, tenants: Tenants, params: Para
             "last": rfc3339(rule.last_ns),
         })
     });
-    let (start, end, short_s) = (rfc3339(range.start_ns), rfc3339(range.end_ns), SHORT_NS / 1_000_000_000);
+    let start = rfc3339(range.start_ns);
+    let end = rfc3339(range.end_ns);
+    let short_s = SHORT_NS / 1_000_000_000;
     let open = format!(r#"{{"end":"{end}","start":"{start}","shortSeconds":{short_s},"rules":["#);
     ListReply::new(&context, tenant, held_bytes)?.json(open, rules, "]}").await
 }
@@ -93,9 +95,12 @@ pub async fn replay(
     let range = range(&context, &params)?;
     let missing = || HttpError::new(StatusCode::NOT_FOUND, "this process evaluates no rules");
     let services = context.services().rules.as_ref().ok_or_else(missing)?;
-    let (alertmanager, tenant) = (alertmanager(&context, &tenants).await?, tenants.single()?);
-    let (origin, resources) = (origin(&source)?, context.request_resources(tenant));
-    let (mut outcomes, mut held) = (Vec::new(), resources.memory.lease(0)?);
+    let alertmanager = alertmanager(&context, &tenants).await?;
+    let tenant = tenants.single()?;
+    let origin = origin(&source)?;
+    let resources = context.request_resources(tenant);
+    let mut outcomes = Vec::new();
+    let mut held = resources.memory.lease(0)?;
     let caller = Caller { name: "", policy: tenants.policy(tenant).clone(), may_federate: &|_| false };
     for text in groups {
         let (group, _parsed) =
@@ -106,7 +111,8 @@ pub async fn replay(
             return Err(HttpError::bad_request(text));
         }
         let (periods, leases) = services.ruler.replay(&group, range, &resources.memory).await?;
-        let (alertmanager, hidden) = (alertmanager.clone(), caller.policy.hidden().clone());
+        let alertmanager = alertmanager.clone();
+        let hidden = caller.policy.hidden().clone();
         let outcome = base::task::run_blocking(move || {
             let _held = leases;
             outcome_json(&alertmanager, &periods, range.end_ns, &hidden).map(|outcome| outcome.to_string())
@@ -115,7 +121,8 @@ pub async fn replay(
         held.grow(outcome.len() as u64)?;
         outcomes.push(outcome);
     }
-    let (start, end) = (rfc3339(range.start_ns), rfc3339(range.end_ns));
+    let start = rfc3339(range.start_ns);
+    let end = rfc3339(range.end_ns);
     let mut pieces = vec![format!(r#"{{"end":"{end}","start":"{start}","groups":["#)];
     for (at, outcome) in outcomes.into_iter().enumerate() {
         pieces.extend((at > 0).then(|| ",".to_owned()).into_iter().chain([outcome]));
@@ -158,7 +165,8 @@ fn outcome_json(
     hidden: &HiddenFields,
 ) -> HttpResult<Value> {
     let fired = periods.iter().filter_map(|period| {
-        let (labels, starts_ns) = (period.labels.clone(), period.fired_ns?);
+        let labels = period.labels.clone();
+        let starts_ns = period.fired_ns?;
         Some(PastAlert { labels, starts_ns, ends_ns: period.resolved_ns })
     });
     let fired: Vec<PastAlert> = fired.collect();

@@ -62,7 +62,8 @@ pub async fn definitions(
 ) -> HttpResult {
     let filter = RuleFilter::new(&Params::default())?;
     let items = Box::new(move |listed: ListedGroup| {
-        let (source, definition) = (source_name(listed.group.key.origin), json!(listed.group.definition));
+        let source = source_name(listed.group.key.origin);
+        let definition = json!(listed.group.definition);
         let owner = listed.owner_field();
         group_items(
             listed.with_conditions(),

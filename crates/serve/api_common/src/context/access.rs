@@ -80,7 +80,8 @@ impl Access {
         if config.remote_write != running.remote_write || !self.tenancy.has_tenants_of(config) {
             self.tenancy.check_settings(config)?;
         }
-        let (roles, people) = (Roles::new(config)?, People::new(config, clock)?);
+        let roles = Roles::new(config)?;
+        let people = People::new(config, clock)?;
         let hashes = &config.trefoil.basic_auth_users;
         let has_other_users = *hashes != running.trefoil.basic_auth_users;
         let users = has_other_users.then(|| PasswordUsers::new(hashes, clock.now_ns())).transpose()?;

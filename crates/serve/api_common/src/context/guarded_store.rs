@@ -40,7 +40,9 @@ impl GuardedStore {
 
     /// Follows the new batches of `tenant`, filtered and masked by `policy`.
     pub fn follow(&self, tenant: &Tenant, policy: &Policy, pool: &Pool) -> BoxStream<'static, FollowEvent> {
-        let (policy, pool, key) = (policy.clone(), pool.clone(), self.pseudonym_key.clone());
+        let policy = policy.clone();
+        let pool = pool.clone();
+        let key = self.pseudonym_key.clone();
         Box::pin(
             self.follow
                 .follow(tenant)

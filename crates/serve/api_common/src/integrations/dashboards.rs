@@ -63,7 +63,8 @@ impl AutomaticDashboards for IntegrationDashboards {
 }
 
 fn entry(integration: &Integration) -> Option<Entry> {
-    let (name, panels) = (integration.dashboard_name()?, integration.dashboard.as_ref()?.panels.len());
+    let name = integration.dashboard_name()?;
+    let panels = integration.dashboard.as_ref()?.panels.len();
     let summary = Summary {
         title: integration.title.clone(),
         uid: name.clone(),

@@ -162,7 +162,8 @@ impl RequestFraming {
 impl Head {
     fn add(&mut self, line: &[u8]) {
         let colon = line.iter().position(|byte| *byte == b':').unwrap_or(line.len());
-        let (name, value) = (&line[..colon], line.get(colon + 1..).unwrap_or(&[]));
+        let name = &line[..colon];
+        let value = line.get(colon + 1..).unwrap_or(&[]);
         let is_folded = matches!(line.first(), Some(b' ' | b'\t'));
         if is_folded {
             self.is_endless = true;

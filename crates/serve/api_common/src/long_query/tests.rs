@@ -156,7 +156,8 @@ proptest! {
         requests in prop::collection::vec((raw_query(), rest_of_request()), 1..6),
         piece_len in 1usize..200,
     ) {
-        let (mut sent, mut expected) = (Vec::<u8>::new(), Vec::<u8>::new());
+        let mut sent = Vec::<u8>::new();
+        let mut expected = Vec::<u8>::new();
         for (query, rest) in &requests {
             let request = |query: &[u8]| [&b"POST /a?"[..], query, &b" HTTP/1.1\r\n"[..], rest.as_bytes()].concat();
             sent.extend(request(query));

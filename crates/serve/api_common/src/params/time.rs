@@ -63,7 +63,9 @@ pub fn duration_ns(text: &str) -> base::Result<i64> {
         "0" => return Ok(0),
         _ => {}
     }
-    let (mut rest, mut total_ns, mut units) = (text, 0i64, UNITS.as_slice());
+    let mut rest = text;
+    let mut total_ns = 0i64;
+    let mut units = UNITS.as_slice();
     while !rest.is_empty() {
         let digits = rest.find(|c: char| !c.is_ascii_digit()).ok_or_else(invalid)?;
         let number: i64 = rest[..digits].parse().map_err(|_| invalid())?;

@@ -101,7 +101,8 @@ impl SaveRequest {
 
 /// Builds the stored document for a dashboard with this uid and folder. The `id` and `version` that Grafana assigns are omitted.
 fn stored(dashboard: Json<'_>, uid: &str, folder: &str, metadata: Option<&str>) -> String {
-    let (uid, quoted_folder) = (Json::quote(uid), Json::quote(folder));
+    let uid = Json::quote(uid);
+    let quoted_folder = Json::quote(folder);
     if is_object(dashboard) {
         let metadata = dashboard.get("metadata");
         let annotations = metadata.get("annotations").edit(&[], &[(FOLDER_ANNOTATION, &quoted_folder)]);
@@ -176,7 +177,9 @@ async fn store(
     let (name, expected) =
         present.map_or_else(|| (name_of(&uid), 0), |present| (present.name, present.version));
     let metadata = if expected > 0 { label_metadata(documents, &name).await? } else { None };
-    let (author, own_uid, own_folder) = (author_of(tenants, &request.message), uid.clone(), folder.clone());
+    let author = author_of(tenants, &request.message);
+    let own_uid = uid.clone();
+    let own_folder = folder.clone();
     let content = rewrite(documents, body, move |body| {
         stored(body.get("dashboard"), &own_uid, &own_folder, metadata.as_deref())
     })
@@ -224,7 +227,8 @@ pub async fn read(State(context): State<Context>, tenants: Tenants, Path(uid): P
     let meta = meta(&entry, folder.as_ref(), &versions);
     drop(versions);
     let answer = rewrite(&documents, content, move |content| {
-        let (id, version) = (number_of(&uid).to_string(), entry.version.to_string());
+        let id = number_of(&uid).to_string();
+        let version = entry.version.to_string();
         let known = [("id", &*id), ("uid", &Json::quote(&uid)), ("version", &version)];
         let dashboard = dashboard_of(content).edit(&["folder", "metadata"], &known);
         Json::NULL.edit(&[], &[("meta", &meta), ("dashboard", &dashboard)])
@@ -234,7 +238,9 @@ pub async fn read(State(context): State<Context>, tenants: Tenants, Path(uid): P
 
 /// The metadata of a dashboard, as JSON.
 fn meta(entry: &Entry, folder: Option<&Entry>, versions: &[Version]) -> String {
-    let (summary, first, last) = (&entry.summary, versions.last(), versions.first());
+    let summary = &entry.summary;
+    let first = versions.last();
+    let last = versions.first();
     let by = |version: Option<&Version>| version.map(|one| one.by.clone()).unwrap_or_default();
     let meta = json!({
         "type": "db",
@@ -360,7 +366,8 @@ pub async fn restore(
     let entry = catalogue::get(&documents, Kind::Dashboard, &uid).await?.0;
     let (Version { version: number, .. }, content) = kept_version(&documents, &entry, wanted).await?;
     // The folder decides who sees the dashboard, so it is not restored.
-    let (own_uid, folder) = (uid.clone(), entry.summary.folder.clone());
+    let own_uid = uid.clone();
+    let folder = entry.summary.folder.clone();
     let content = rewrite(&documents, content, move |old| {
         let dashboard = if is_object(old) { old } else { dashboard_of(old) };
         stored(dashboard, &own_uid, &folder, None)

@@ -23,7 +23,8 @@ const DEPTH_MAX: usize = 8;
 
 /// A folder as the API describes it.
 fn described(entry: &Entry) -> Value {
-    let (uid, title) = (entry.uid(), &entry.summary.title);
+    let uid = entry.uid();
+    let title = &entry.summary.title;
     json!({
         "id": number_of(uid),
         "uid": uid,
@@ -121,7 +122,8 @@ fn subtree<'a>(folders: &'a [Arc<Entry>], root: &'a str) -> HashMap<&'a str, usi
     for folder in folders {
         children.entry(folder.summary.folder.as_str()).or_default().push(folder.uid());
     }
-    let (mut distances, mut unvisited) = (HashMap::new(), vec![(root, 0)]);
+    let mut distances = HashMap::new();
+    let mut unvisited = vec![(root, 0)];
     while let Some((uid, distance)) = unvisited.pop() {
         distances.entry(uid).or_insert(distance);
         // Each list of children is used once, so the walk also ends if stored folders form a cycle.
@@ -132,7 +134,8 @@ fn subtree<'a>(folders: &'a [Arc<Entry>], root: &'a str) -> HashMap<&'a str, usi
 
 /// The content of a folder, with `more` members.
 pub(crate) fn content(uid: &str, title: Json<'_>, parent: &str, more: &[(&str, &str)]) -> String {
-    let (uid, quoted_parent) = (Json::quote(uid), Json::quote(parent));
+    let uid = Json::quote(uid);
+    let quoted_parent = Json::quote(parent);
     let mut members = vec![("uid", uid.as_str()), ("title", title.raw())];
     members.extend((!parent.is_empty()).then_some(("folder", quoted_parent.as_str())));
     members.extend(more);
@@ -173,7 +176,8 @@ async fn store(
     author: Author,
 ) -> HttpResult {
     check_parent(documents, uid, parent).await?;
-    let (own_uid, parent) = (uid.to_owned(), parent.to_owned());
+    let own_uid = uid.to_owned();
+    let parent = parent.to_owned();
     let folder =
         rewrite(documents, titled, move |titled| content(&own_uid, titled.get("title"), &parent, &[]))
             .await?;

@@ -53,7 +53,9 @@ impl Objects {
 
     /// Converts the stored document `content` into an API object.
     async fn render(&self, content: Bytes, uid: &str, revision: u64) -> base::Result<Bytes> {
-        let (resource, uid, version) = (self.resource, uid.to_owned(), self.version.clone());
+        let resource = self.resource;
+        let uid = uid.to_owned();
+        let version = self.version.clone();
         rewrite(&self.documents, content, move |content| resource.object(content, &uid, revision, &version))
             .await
     }
@@ -66,7 +68,9 @@ impl Objects {
         revision: u64,
         selector: Arc<Selector>,
     ) -> base::Result<Option<Bytes>> {
-        let (resource, uid, version) = (self.resource, uid.to_owned(), self.version.clone());
+        let resource = self.resource;
+        let uid = uid.to_owned();
+        let version = self.version.clone();
         let object = rewrite(&self.documents, content, move |content| {
             if selector.matches_labels(content) {
                 resource.object(content, &uid, revision, &version)
@@ -125,7 +129,9 @@ impl Objects {
         (body, submitted): (Bytes, SubmittedObject),
         author: Option<Author>,
     ) -> HttpResult {
-        let (resource, own_uid, version) = (self.resource, uid.to_owned(), self.version.clone());
+        let resource = self.resource;
+        let own_uid = uid.to_owned();
+        let version = self.version.clone();
         submitted.check(resource)?;
         let content =
             rewrite(&self.documents, body, move |body| resource.document(body, &own_uid, &version)).await?;
@@ -249,7 +255,8 @@ pub async fn create(
     body: Bytes,
 ) -> HttpResult {
     let objects = Objects::new(&context, &tenants, &group, version, &plural)?;
-    let (documents, resource) = (&objects.documents, objects.resource);
+    let documents = &objects.documents;
+    let resource = objects.resource;
     let submitted = parse(&body, SubmittedObject::of).await?;
     let author = (!is_trial(query)?).then(|| author_of(&tenants, &submitted.message));
     let chosen = match submitted.name.as_str() {

@@ -69,7 +69,8 @@ impl Resource {
     pub fn object(&self, content: Json<'_>, uid: &str, revision: u64, version: &str) -> String {
         let [metadata, api_version, spec, title, description, folder] =
             content.pick(["metadata", "apiVersion", "spec", "title", "description", "folder"]);
-        let (api_version, mut stored) = (api_version.text(), CLASSIC);
+        let api_version = api_version.text();
+        let mut stored = CLASSIC;
         let (spec, folder) = match self.kind {
             Kind::Folder => {
                 let description = if description.is_text() { description.raw() } else { "\"\"" };
@@ -85,8 +86,10 @@ impl Resource {
                 (dashboard.edit(&["folder", "uid", "metadata"], &[]), dashboard.get("folder"))
             }
         };
-        let (uid, generation) = (Json::quote(uid), revision.to_string());
-        let (namespace, resource_version) = (Json::quote(NAMESPACE), Json::quote(&generation));
+        let uid = Json::quote(uid);
+        let generation = revision.to_string();
+        let namespace = Json::quote(NAMESPACE);
+        let resource_version = Json::quote(&generation);
         let mut known = vec![
             ("name", uid.as_str()),
             ("namespace", &namespace),
@@ -123,7 +126,8 @@ impl Resource {
     }
 
     fn envelope(&self, version: &str, metadata: &str, spec: &str, status: Option<&str>) -> String {
-        let (kind, api_version) = (Json::quote(self.name), Json::quote(&self.group_version(version)));
+        let kind = Json::quote(self.name);
+        let api_version = Json::quote(&self.group_version(version));
         let mut members = vec![
             ("kind", kind.as_str()),
             ("apiVersion", &api_version),
@@ -141,8 +145,9 @@ const MESSAGE_ANNOTATION: &str = "grafana.app/message";
 /// Annotates an object with the time, author and message of its version.
 pub fn with_authorship(object: Json<'_>, version: &Version) -> String {
     let metadata = object.get("metadata");
-    let (saved, by, message) =
-        (Json::quote(&time(version.saved_ms)), Json::quote(&version.by), Json::quote(&version.message));
+    let saved = Json::quote(&time(version.saved_ms));
+    let by = Json::quote(&version.by);
+    let message = Json::quote(&version.message);
     let known = [
         ("grafana.app/updatedTimestamp", saved.as_str()),
         ("grafana.app/updatedBy", &by),

@@ -39,7 +39,8 @@ pub(crate) fn page(params: &Params) -> HttpResult<Range<usize>> {
 
 /// Formats an entry as a hit of Grafana's `/api/search`.
 fn described(kind: Kind, entry: &Entry, folder: Option<&Entry>) -> Value {
-    let (uid, summary) = (entry.uid(), &entry.summary);
+    let uid = entry.uid();
+    let summary = &entry.summary;
     let slug = slug(&summary.title);
     let (kind, url) = match kind {
         Kind::Folder => ("dash-folder", format!("/dashboards/f/{uid}/{slug}")),
@@ -100,7 +101,8 @@ pub async fn search_objects(
     let params = Params::parse(&query.unwrap_or_default())?;
     let page = page(&params)?;
     let documents = context.dashboards_reporting_to(&tenants, &missing)?;
-    let (folders, dashboards) = (documents.list(Kind::Folder).await?, documents.list(Kind::Dashboard).await?);
+    let folders = documents.list(Kind::Folder).await?;
+    let dashboards = documents.list(Kind::Dashboard).await?;
     missing.tell_in_header();
     let reply = list_reply(&context, &tenants, folders.len() + dashboards.len())?;
     let (total, found) =
@@ -135,8 +137,11 @@ fn matching(
         let all = names.iter().flat_map(|name| params.all(name)).flat_map(|value| value.split(','));
         all.filter(|value| !value.is_empty()).collect::<HashSet<_>>()
     };
-    let (tags, uids, ids) = (values(&["tag"]), values(&["dashboardUIDs", "name"]), values(&["dashboardIds"]));
-    let (inside, inside_ids) = (values(&["folderUIDs", "folder"]), values(&["folderIds"]));
+    let tags = values(&["tag"]);
+    let uids = values(&["dashboardUIDs", "name"]);
+    let ids = values(&["dashboardIds"]);
+    let inside = values(&["folderUIDs", "folder"]);
+    let inside_ids = values(&["folderIds"]);
     let id_of = |uid: &str| if uid.is_empty() { "0".to_owned() } else { number_of(uid).to_string() };
     // Starring is not supported, so no dashboard is starred.
     let wants_starred = params.get("starred") == "true";
@@ -158,7 +163,8 @@ fn matching(
     let all = all.chain(dashboards.iter().map(|entry| (Kind::Dashboard, entry)));
     let mut found: Vec<_> = all.filter(|(_, entry)| fits(entry)).collect();
     let order = |a: &Entry, b: &Entry| {
-        let (a, b) = (a.summary.title.chars(), b.summary.title.chars());
+        let a = a.summary.title.chars();
+        let b = b.summary.title.chars();
         a.flat_map(char::to_lowercase).cmp(b.flat_map(char::to_lowercase))
     };
     match params.get("sort") {
@@ -187,7 +193,8 @@ pub async fn tags(State(context): State<Context>, tenants: Tenants, missing: Mis
         tags.sort_unstable_by_key(|position| tag_at(&dashboards, *position));
         let mut tags = tags.into_iter().peekable();
         std::iter::from_fn(move || {
-            let (term, mut count) = (tag_at(&dashboards, tags.next()?), 1);
+            let term = tag_at(&dashboards, tags.next()?);
+            let mut count = 1;
             while tags.next_if(|next| tag_at(&dashboards, *next) == term).is_some() {
                 count += 1;
             }

@@ -95,8 +95,8 @@ impl Selector {
     /// # Errors
     /// 400 for a selector that cannot be honoured, because a client would act on the wrong objects.
     pub fn parse(params: &Params) -> HttpResult<Self> {
-        let (mut labels, fields) =
-            (requirements(params, "labelSelector")?, requirements(params, "fieldSelector")?);
+        let mut labels = requirements(params, "labelSelector")?;
+        let fields = requirements(params, "fieldSelector")?;
         if let Some(field) = fields.iter().find(|one| one.key != NAME_FIELD && one.key != NAMESPACE_FIELD) {
             let text =
                 format!("fieldSelector has {:?}, must have {NAME_FIELD} or {NAMESPACE_FIELD}", field.key);

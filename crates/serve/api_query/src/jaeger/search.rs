@@ -72,7 +72,8 @@ fn range(request: &QueryRequest) -> HttpResult<Option<TimeRange>> {
             Err(_) => Err(HttpError::bad_request(format!("unable to parse param '{name}': {text:?}"))),
         },
     };
-    let (start_ns, end_ns) = (time("start")?, time("end")?);
+    let start_ns = time("start")?;
+    let end_ns = time("end")?;
     if start_ns.is_none() && end_ns.is_none() {
         return Ok(None);
     }

@@ -24,7 +24,8 @@ pub fn warnings(query: &str) -> Vec<String> {
 
 /// `query` with a space in place of each string and each comment.
 fn without_texts(query: &str) -> String {
-    let (mut code, mut letters) = (String::new(), query.chars());
+    let mut code = String::new();
+    let mut letters = query.chars();
     while let Some(letter) = letters.next() {
         let end = match letter {
             '"' | '`' => letter,

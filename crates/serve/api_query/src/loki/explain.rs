@@ -49,7 +49,8 @@ pub async fn explain(request: QueryRequest) -> HttpResult {
         other => return Err(HttpError::bad_request(format!("run is {other:?}, must be true or false"))),
     };
     let limits = request.limits();
-    let (stores, tenants) = (request.stores(), request.tenants.all());
+    let stores = request.stores();
+    let tenants = request.tenants.all();
     let steps = if is_instant {
         Steps::instant(params.time_ns(request.now_ns)?)
     } else {

@@ -101,7 +101,8 @@ impl VolumeQuery {
     ) -> HttpResult<(Vec<Volume>, Vec<String>)> {
         let streams = request.streams(Signal::Line, self.range, &self.matchers).await?;
         let (streams, estimate) = sizes::make_exact(request, streams, ranges, &self.matchers).await?;
-        let (ranges, group_by) = (ranges.to_vec(), self.group_by.clone());
+        let ranges = ranges.to_vec();
+        let group_by = self.group_by.clone();
         let mut lease = request.resources.memory.lease(0)?;
         let volumes = request.resources.pool.run(move || volumes(&streams, &ranges, &group_by, &mut lease));
         let mut volumes = volumes.await??;

@@ -37,7 +37,8 @@ pub async fn context(request: QueryRequest) -> HttpResult {
         "" => SINCE_DEFAULT_NS,
         text => api_common::params::duration_ns(text)?,
     };
-    let (before, after) = (count("before")?, count("after")?);
+    let before = count("before")?;
+    let after = count("after")?;
     let mut outcomes = Vec::new();
     if before > 0 {
         let older = TimeRange::new(time_ns.saturating_sub(since_ns), time_ns);
@@ -47,7 +48,8 @@ pub async fn context(request: QueryRequest) -> HttpResult {
         let own = lines_at(&request, time_ns, after).await?;
         let limit = after - usize::from(line_count(&own) > 0);
         outcomes.push(own);
-        let (start_ns, end_ns) = (time_ns.saturating_add(1), time_ns.saturating_add(since_ns));
+        let start_ns = time_ns.saturating_add(1);
+        let end_ns = time_ns.saturating_add(since_ns);
         if limit > 0 && start_ns < end_ns {
             outcomes
                 .push(lines_in(&request, TimeRange::new(start_ns, end_ns), limit, Direction::Forward).await?);
@@ -78,7 +80,8 @@ async fn lines_at(request: &QueryRequest, time_ns: i64, after: usize) -> HttpRes
         0 => SIMULTANEOUS_LINES_MAX,
         allowed => SIMULTANEOUS_LINES_MAX.min(allowed),
     };
-    let (limit, range) = (limit.max(after), TimeRange::new(time_ns, time_ns.saturating_add(1)));
+    let limit = limit.max(after);
+    let range = TimeRange::new(time_ns, time_ns.saturating_add(1));
     let mut outcome = lines_in(request, range, limit, Direction::Forward).await?;
     if line_count(&outcome) >= limit {
         outcome.warnings.push(format!(

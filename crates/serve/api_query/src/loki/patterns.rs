@@ -15,7 +15,8 @@ const DISABLED_WARNING: &str = "patterns are turned off; set pattern_ingester.en
 
 /// Returns the patterns in the selected streams; none when `pattern_ingester` is disabled.
 pub async fn patterns(request: QueryRequest) -> HttpResult {
-    let (range, limits) = (request.params.forward_range(request.now_ns)?, request.limits());
+    let range = request.params.forward_range(request.now_ns)?;
+    let limits = request.limits();
     let step_ns = request.params.step_ns(range)?;
     let matchers = selector::matchers(request.params.get("query"))?;
     let range = limits::clamp_range(range, &limits, request.now_ns)?;

@@ -14,7 +14,8 @@ use wire::response::result::ResponseMetadata;
 pub async fn range(request: QueryRequest) -> HttpResult {
     let query = range_query(&request)?;
     let categorize = query.categorize;
-    let (text, range) = (query.query.clone(), TimeRange::new(query.start_ns, query.end_ns));
+    let text = query.query.clone();
+    let range = TimeRange::new(query.start_ns, query.end_ns);
     let mut outcome = run_range(&request, query).await?;
     outcome.warnings.extend(detail::ask_for_query(&request, &text, range).await);
     response(&request, outcome, categorize).await

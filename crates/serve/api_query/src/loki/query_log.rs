@@ -115,7 +115,8 @@ impl QueryLogRecord {
     }
 
     fn log(&self, elapsed: Duration, query_type: &str) {
-        let (query, stats) = (&self.query, &self.stats);
+        let query = &self.query;
+        let stats = &self.stats;
         let before_now = |ts_ns: i64| go_duration_text(self.now_ns.saturating_sub(ts_ns));
         tracing::info!(
             target: "metrics.go", // Becomes `caller=metrics.go`, by which dashboards find the line.

@@ -44,7 +44,8 @@ async fn count_rows(request: &QueryRequest, matchers: &[Matcher], recount: &mut 
     let store = request.unrecorded_store(Signal::Line);
     for window in recount.windows() {
         for selection in request.selections(Signal::Line, window, matchers) {
-            let (tenant, projection) = (selection.tenant.clone(), Projection { body: false, metadata: true });
+            let tenant = selection.tenant.clone();
+            let projection = Projection { body: false, metadata: true };
             let mut runs = store.select(Selection { projection, ..selection });
             while let Some(run) = runs.try_next().await? {
                 let labels = labels_with_tenant(request.tenants.all(), &tenant, &run.stream.labels);

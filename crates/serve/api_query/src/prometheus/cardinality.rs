@@ -50,7 +50,8 @@ pub async fn label_values(request: QueryRequest) -> HttpResult {
         let mut counted = count(series);
         let labels = names.iter().map(|name| {
             let values = counted.remove(name.as_str()).unwrap_or_default();
-            let (values_count, series_count) = (values.len(), values.values().sum::<u64>());
+            let values_count = values.len();
+            let series_count = values.values().sum::<u64>();
             let cardinality: Vec<Value> = largest(values.into_iter().collect(), limit)
                 .map(|(value, series)| json!({"label_value": value, "series_count": series}))
                 .collect();

@@ -74,12 +74,14 @@ pub async fn federate(request: QueryRequest) -> HttpResult {
         return Err(HttpError::bad_request("no match[] parameter provided"));
     }
     let lookback_ns = request.context.config().querier.lookback_delta.ns();
-    let (tenant, store) = (request.tenants.single()?, request.store(Signal::Sample));
+    let tenant = request.tenants.single()?;
+    let store = request.store(Signal::Sample);
     let memory = &request.resources.memory;
     let mut lease = memory.lease(0)?;
     let mut newest = NewestSamples::default();
     for matchers in selectors {
-        let (start_ns, end_ns) = (request.now_ns - lookback_ns, request.now_ns);
+        let start_ns = request.now_ns - lookback_ns;
+        let end_ns = request.now_ns;
         let query = ReadQuery { start_ms: start_ns / 1_000_000 + 1, end_ms: end_ns / 1_000_000, matchers };
         add_newest(&mut newest, select(&*store, tenant, query, memory, &mut lease).await?);
     }

@@ -46,7 +46,8 @@ pub async fn range(request: QueryRequest) -> HttpResult {
         "" => Err(params::invalid(name, "cannot parse \"\" to a valid timestamp")),
         _ => params::time(&request.params, name, 0),
     };
-    let (start_ns, end_ns) = (time("start")?, time("end")?);
+    let start_ns = time("start")?;
+    let end_ns = time("end")?;
     if end_ns < start_ns {
         return Err(params::invalid("end", "end timestamp must not be before start time"));
     }
@@ -149,7 +150,8 @@ async fn run(request: &QueryRequest, parsed: ParsedQuery, steps: Steps, instant:
     let timeout_ns = params::duration(&request.params, "timeout")?;
     let query =
         MetricQuery { tenants: request.tenants.all().to_vec(), text, expr, steps, instant, lookback_ns };
-    let (engine, limits) = (engine(request), request.limits());
+    let engine = engine(request);
+    let limits = request.limits();
     let evaluation = engine.metrics(query, &limits);
     let result = match timeout_ns.and_then(|ns| u64::try_from(ns).ok()) {
         None => evaluation.await,
@@ -240,7 +242,8 @@ fn encode(
 
 /// Appends times in seconds, and the numbers of samples that were used: in all, and for each of `steps`.
 fn put_stats(out: &mut Vec<u8>, outcome: &MetricOutcome, steps: Option<Steps>) {
-    let (total, evaluation) = (outcome.stats.exec_seconds, outcome.stats.compute_seconds);
+    let total = outcome.stats.exec_seconds;
+    let evaluation = outcome.stats.compute_seconds;
     let counts = &outcome.samples;
     let mut samples = serde_json::json!({
         "totalQueryableSamples": counts.queryable.iter().sum::<u64>(),

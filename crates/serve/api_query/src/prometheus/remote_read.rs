@@ -38,8 +38,8 @@ pub async fn read(
     request: Request,
 ) -> HttpResult {
     let tenant = tenants.single()?;
-    let (policy, reader) =
-        (tenants.policy(tenant), reader::of_request(request.uri().path(), request.headers()));
+    let policy = tenants.policy(tenant);
+    let reader = reader::of_request(request.uri().path(), request.headers());
     let body = to_bytes(request.into_body(), REQUEST_BYTES_MAX).await;
     let body = body.map_err(|error| HttpError::bad_request(format!("cannot read the request: {error}")))?;
     let request = decode(&body).map_err(|error| HttpError::bad_request(error.to_string()))?;

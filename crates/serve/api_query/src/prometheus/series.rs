@@ -111,7 +111,8 @@ struct ListBounds {
 impl ListBounds {
     /// `items_max` is the value of the tenant's limit `setting`; 0 means none.
     fn new(request: &QueryRequest, setting: &'static str, items_max: usize) -> HttpResult<Self> {
-        let (limit, range) = (params::limit(&request.params)?, params::range(&request.params)?);
+        let limit = params::limit(&request.params)?;
+        let range = params::range(&request.params)?;
         let mut bounds = Self { range, range_warning: None, limit, setting: None };
         if items_max > 0 && limit.is_none_or(|limit| limit > items_max) {
             (bounds.limit, bounds.setting) = (Some(items_max), Some(setting));

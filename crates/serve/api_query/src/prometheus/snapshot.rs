@@ -23,7 +23,8 @@ pub async fn create(
     Extension(delivery): Extension<Delivery>,
     params: Params,
 ) -> HttpResult {
-    let (tenant, operate) = (tenants.single()?, &context.stores().metrics.operate);
+    let tenant = tenants.single()?;
+    let operate = &context.stores().metrics.operate;
     let now_ns = context.clock().now_ns();
     let mut time = model::time::rfc3339(now_ns);
     time.truncate("2026-01-01T00:00:00".len());

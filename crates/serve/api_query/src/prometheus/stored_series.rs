@@ -58,7 +58,8 @@ pub async fn select(
         projection: Projection { body: true, metadata: false },
         ..Selection::new(tenant.clone(), Signal::Sample, range, budget.clone())
     });
-    let (mut series, mut samples) = (SeriesByLabels::default(), 0);
+    let mut series = SeriesByLabels::default();
+    let mut samples = 0;
     while let Some(run) = runs.next().await {
         let run = run?;
         let count = run.rows.as_ref().len() as u64;

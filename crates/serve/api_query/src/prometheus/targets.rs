@@ -45,7 +45,8 @@ pub async fn targets(
     let query = TargetQuery::parse(&params)?;
     let list = all_targets(&context, &tenants, &headers, &query).await;
     let reply = agent_targets::reply_for(&context, &tenants, &list)?;
-    let (mut dropped, mut counts) = (Vec::new(), BTreeMap::new());
+    let mut dropped = Vec::new();
+    let mut counts = BTreeMap::new();
     if shows_dropped {
         // Dropped targets have no labels yet to which a policy could apply.
         let jobs = scraper(&context, &tenants)
@@ -145,7 +146,8 @@ pub async fn metadata(State(context): State<Context>, tenants: Tenants, params: 
         text => query::promql::parse_selector(text).map_err(|error| invalid("match_target", error))?,
     };
     let metric = params.get("metric");
-    let (policy, mut found) = (tenants.policy(&Tenant::single()), Vec::new());
+    let policy = tenants.policy(&Tenant::single());
+    let mut found = Vec::new();
     let (targets, warnings) = match scraper(&context, &tenants) {
         Some(scraper) => scraper.descriptions(metric).await,
         None => Default::default(),
@@ -172,7 +174,8 @@ pub async fn metadata(State(context): State<Context>, tenants: Tenants, params: 
     if found.is_empty() && warnings.is_empty() {
         return Err(HttpError::new(StatusCode::NOT_FOUND, "specified metadata not found"));
     }
-    let (data, warnings) = (json!(found), optional_field("warnings", &warnings));
+    let data = json!(found);
+    let warnings = optional_field("warnings", &warnings);
     Ok(json_response(format!(r#"{{"status":"success","data":{data}{warnings}}}"#)))
 }
 

@@ -28,14 +28,16 @@ pub async fn tsdb(request: QueryRequest) -> HttpResult {
 }
 
 fn statistics(series: &[StreamStats], limit: usize) -> Value {
-    let (mut metrics, mut pairs) = (HashMap::<&str, u64>::new(), HashMap::<(&str, &str), u64>::new());
+    let mut metrics = HashMap::<&str, u64>::new();
+    let mut pairs = HashMap::<(&str, &str), u64>::new();
     for (name, value) in series.iter().flat_map(|stats| stats.stream.labels.iter()) {
         *pairs.entry((name, value)).or_default() += 1;
         if name == "__name__" {
             *metrics.entry(value).or_default() += 1;
         }
     }
-    let (mut values, mut bytes) = (HashMap::<&str, u64>::new(), HashMap::<&str, u64>::new());
+    let mut values = HashMap::<&str, u64>::new();
+    let mut bytes = HashMap::<&str, u64>::new();
     for ((name, value), _) in &pairs {
         *values.entry(name).or_default() += 1;
         *bytes.entry(name).or_default() += value.len() as u64;

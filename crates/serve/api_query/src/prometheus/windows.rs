@@ -59,7 +59,8 @@ impl Windows {
         }
         let expr = query::promql::parse(&variables::with_placeholders(text))
             .map_err(|error| params::invalid("query", error))?;
-        let (tenants, lookback_ns) = (Vec::new(), LOOKBACK_NS);
+        let tenants = Vec::new();
+        let lookback_ns = LOOKBACK_NS;
         let query = MetricQuery { tenants, text: text.to_owned(), expr, steps, instant: false, lookback_ns };
         let mut selectors = Vec::new();
         // A step this long already covers enough samples of any series.
@@ -67,7 +68,8 @@ impl Windows {
             add_selectors(&query.expr, text, Surroundings::default(), &mut selectors);
         }
         let scrape_ns = params::duration(&request.params, "scrape_interval")?.unwrap_or(0);
-        let (mut slowest_ns, mut interval_min_ns) = (scrape_ns.max(SAMPLE_INTERVAL_MIN_NS), 1);
+        let mut slowest_ns = scrape_ns.max(SAMPLE_INTERVAL_MIN_NS);
+        let mut interval_min_ns = 1;
         for WindowedSelector { selector, interval_samples } in selectors {
             let sample_interval_ns = measure(request, &query, selector).await?;
             slowest_ns = slowest_ns.max(sample_interval_ns);
@@ -170,7 +172,8 @@ async fn measure(request: &QueryRequest, query: &MetricQuery, selector: &Selecto
     let start_ns = selector_time_ns(&selector.modifiers, query, query.steps.start_ns)?;
     let end_ns = selector_time_ns(&selector.modifiers, query, query.steps.end_ns)?;
     let range = TimeRange::new(start_ns.saturating_sub(2 * SAMPLE_INTERVAL_MAX_NS), end_ns.saturating_add(1));
-    let (store, mut interval_ns) = (request.unrecorded_store(Signal::Sample), 0);
+    let store = request.unrecorded_store(Signal::Sample);
+    let mut interval_ns = 0;
     for selection in request.selections(Signal::Sample, range, &selector.matchers) {
         interval_ns = interval_ns.max(sample_interval::measure(&*store, selection).await?);
     }

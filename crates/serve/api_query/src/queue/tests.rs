@@ -133,7 +133,9 @@ async fn who_leaves_or_is_stopped_frees_the_slot() {
     let (stop, shutdown) = ShutdownSender::new();
     let first = app.ask("a");
     let running = app.started().await;
-    let (leaving, stopped, last) = (app.ask("a"), app.ask_until("a", shutdown), app.ask("a"));
+    let leaving = app.ask("a");
+    let stopped = app.ask_until("a", shutdown);
+    let last = app.ask("a");
     assert_eq!(app.started().await.len(), 0);
     leaving.abort();
     stop.send();

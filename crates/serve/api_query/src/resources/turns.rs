@@ -83,7 +83,8 @@ impl ReadingTurn {
     /// Wraps `runs` so that it is polled only during the query's turns. This also pauses a scan that finds no rows, provided that the scan
     /// wakes its reader.
     fn in_turns(self: Arc<Self>, mut runs: RunStream) -> RunStream {
-        let (mut granted, mut pause) = (None, None::<Pin<Box<Sleep>>>);
+        let mut granted = None;
+        let mut pause = None::<Pin<Box<Sleep>>>;
         Box::pin(futures_util::stream::poll_fn(move |context| -> Poll<_> {
             loop {
                 if let Some(pause) = &mut pause {

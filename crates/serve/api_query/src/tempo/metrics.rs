@@ -29,7 +29,8 @@ const STEP_UNITS_NS: [i64; 6] = [HOUR_NS, 5 * MINUTE_NS, MINUTE_NS, 15 * SECOND_
 
 /// `/api/metrics/query_range`
 pub async fn range(request: QueryRequest) -> HttpResult {
-    let ((expr, hints), range) = (parse(&request)?, time_range(&request)?);
+    let (expr, hints) = parse(&request)?;
+    let range = time_range(&request)?;
     let step_ns = match request.params.get("step") {
         "" => default_step_ns(range.length_ns()),
         _ => request.params.step_ns(range)?,
@@ -50,8 +51,10 @@ pub async fn range(request: QueryRequest) -> HttpResult {
 
 /// `/api/metrics/query`
 pub async fn instant(request: QueryRequest) -> HttpResult {
-    let ((expr, _), range) = (parse(&request)?, time_range(&request)?);
-    let (tenants, steps) = (request.tenants.all().to_vec(), Steps::instant(range.end_ns));
+    let (expr, _) = parse(&request)?;
+    let range = time_range(&request)?;
+    let tenants = request.tenants.all().to_vec();
+    let steps = Steps::instant(range.end_ns);
     let range_ns = range.length_ns();
     let query = SpanMetricsRequest { tenants, expr, steps, range_ns };
     let encode_json: Encode = |series, _, status| instant_series(series, status);
@@ -90,7 +93,8 @@ async fn run(
     }
     let reasons = [request.missing.tell(), request.notes.warnings()].concat();
     let partial = (!reasons.is_empty()).then(|| reasons.join("; "));
-    let (mut series, mut exemplars) = (result.series, result.exemplars);
+    let mut series = result.series;
+    let mut exemplars = result.exemplars;
     if reader::is_grafana(&request.headers)
         && let Some(warning) = warning_series(&series, &request.missing.tell())
     {

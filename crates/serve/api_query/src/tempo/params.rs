@@ -24,7 +24,8 @@ pub fn time(request: &QueryRequest, name: &str) -> HttpResult<Option<i64>> {
 
 /// Parses the `start` and `end` parameters; `None` if both are missing.
 pub fn range(request: &QueryRequest) -> HttpResult<Option<TimeRange>> {
-    let (start_ns, end_ns) = (time(request, "start")?, time(request, "end")?);
+    let start_ns = time(request, "start")?;
+    let end_ns = time(request, "end")?;
     if start_ns.is_none() && end_ns.is_none() {
         return Ok(None);
     }

@@ -57,7 +57,9 @@ fn field(name: &str) -> Field {
 
 /// Removes the quotes around parts of a name such as `a."b c"`, and resolves `\"` and `\\` in them.
 fn unquoted(name: &str) -> String {
-    let (mut plain, mut is_quoted, mut chars) = (String::new(), false, name.chars().peekable());
+    let mut plain = String::new();
+    let mut is_quoted = false;
+    let mut chars = name.chars().peekable();
     while let Some(next) = chars.next() {
         match next {
             '"' => is_quoted = !is_quoted,

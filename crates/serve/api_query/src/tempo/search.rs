@@ -18,8 +18,10 @@ use wire::response::tempo::{self, Metrics};
 
 /// Returns the newest traces that match. A call over gRPC gets them as they are found, and the response has only the rest.
 pub async fn search(early: Option<Extension<EarlyReplies>>, request: QueryRequest) -> HttpResult {
-    let (limit, spans_per_spanset) = (trace_count(&request)?, span_count(&request)?);
-    let (min_ns, max_ns) = (duration(&request, "minDuration")?, duration(&request, "maxDuration")?);
+    let limit = trace_count(&request)?;
+    let spans_per_spanset = span_count(&request)?;
+    let min_ns = duration(&request, "minDuration")?;
+    let max_ns = duration(&request, "maxDuration")?;
     let search = SearchRequest {
         tenants: request.tenants.all().to_vec(),
         pipeline: pipeline(&request)?,
@@ -49,7 +51,8 @@ pub async fn search(early: Option<Extension<EarlyReplies>>, request: QueryReques
 /// Returns the maximum number of traces in the response: the `limit` parameter, or the tenant's default.
 fn trace_count(request: &QueryRequest) -> HttpResult<usize> {
     let limits = request.limits();
-    let (default, max) = (limits.search_default_result_limit, limits.search_max_result_limit);
+    let default = limits.search_default_result_limit;
+    let max = limits.search_max_result_limit;
     match count(request, "limit", default, ("search_max_result_limit", max))? {
         0 => Err(HttpError::bad_request("limit must be a positive number")),
         count => Ok(count),
@@ -60,7 +63,8 @@ fn trace_count(request: &QueryRequest) -> HttpResult<usize> {
 /// allows.
 fn span_count(request: &QueryRequest) -> HttpResult<usize> {
     let limits = request.limits();
-    let (default, max) = (limits.search_default_spans_per_span_set, limits.search_max_spans_per_span_set);
+    let default = limits.search_default_spans_per_span_set;
+    let max = limits.search_max_spans_per_span_set;
     match count(request, "spss", default, ("search_max_spans_per_span_set", max))? {
         0 => Ok(largest_count(max)),
         count => Ok(count),
@@ -90,7 +94,8 @@ async fn send_early(request: &QueryRequest, replies: &EarlyReplies, part: Search
 }
 
 async fn encode(request: &QueryRequest, outcome: SearchOutcome, metrics: Metrics) -> base::Result<Bytes> {
-    let (mut traces, format) = (outcome.traces, ReplyFormat::of(request));
+    let mut traces = outcome.traces;
+    let format = ReplyFormat::of(request);
     let encode = move || {
         tempo::fit_to_columns(&mut traces);
         match format {
@@ -103,7 +108,8 @@ async fn encode(request: &QueryRequest, outcome: SearchOutcome, metrics: Metrics
 
 /// The query in `q` or `tags`.
 fn pipeline(request: &QueryRequest) -> HttpResult<Pipeline> {
-    let (query, tags) = (request.params.get("q"), request.params.get("tags"));
+    let query = request.params.get("q");
+    let tags = request.params.get("tags");
     if query.is_empty() {
         return Ok(tags_param::pipeline(tags)?);
     }

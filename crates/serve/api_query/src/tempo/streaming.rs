@@ -114,7 +114,8 @@ async fn answer(
         Ok(response) => response,
         Err(never) => match never {},
     };
-    let (status, missing) = (response.status(), response.headers().get(missing_data::HEADER).cloned());
+    let status = response.status();
+    let missing = response.headers().get(missing_data::HEADER).cloned();
     let notes = response.headers().get(NOTES_HEADER).cloned();
     let body = response.into_body().collect().await;
     let body =
@@ -192,7 +193,8 @@ struct Fields<'a> {
 
 impl<'a> Fields<'a> {
     fn read(message: &'a [u8]) -> Result<Self, WireError> {
-        let (mut fields, mut reader) = (Vec::new(), FieldReader::new(message, "Request"));
+        let mut fields = Vec::new();
+        let mut reader = FieldReader::new(message, "Request");
         while let Some(field) = reader.next_field()? {
             fields.push(field);
         }

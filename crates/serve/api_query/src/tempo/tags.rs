@@ -53,7 +53,8 @@ pub async fn names(request: QueryRequest) -> HttpResult {
     let (scopes, stats) = names_by_scope(&request).await?;
     let names: BTreeSet<String> = scopes.into_iter().flat_map(|(_, names)| names).collect();
     let names: Vec<String> = names.into_iter().collect();
-    let (format, metrics) = (ReplyFormat::of(&request), search_metrics(&request, &stats));
+    let format = ReplyFormat::of(&request);
+    let metrics = search_metrics(&request, &stats);
     Ok(format.response(match format {
         ReplyFormat::Protobuf => tempo::proto::texts(&names, &metrics),
         ReplyFormat::Json => tempo::tags(&names, &metrics),
@@ -67,7 +68,8 @@ pub async fn names_v2(request: QueryRequest) -> HttpResult {
         scopes.push(intrinsic_names());
     }
     scopes.retain(|(_, names)| !names.is_empty());
-    let (format, metrics) = (ReplyFormat::of(&request), search_metrics(&request, &stats));
+    let format = ReplyFormat::of(&request);
+    let metrics = search_metrics(&request, &stats);
     Ok(format.response(match format {
         ReplyFormat::Protobuf => tempo::proto::scoped_tags(&scopes, &metrics),
         ReplyFormat::Json => tempo::scoped_tags(&scopes, &metrics),
@@ -105,7 +107,8 @@ pub async fn values(Path((name, values)): Path<(String, String)>, request: Query
     let (values, stats) = tag_values(&request, &path::tag(&name, &values)?).await?;
     let texts: BTreeSet<String> = values.into_iter().map(|value| value.text).collect();
     let texts: Vec<String> = texts.into_iter().collect();
-    let (format, metrics) = (ReplyFormat::of(&request), search_metrics(&request, &stats));
+    let format = ReplyFormat::of(&request);
+    let metrics = search_metrics(&request, &stats);
     Ok(format.response(match format {
         ReplyFormat::Protobuf => tempo::proto::texts(&texts, &metrics),
         ReplyFormat::Json => tempo::tag_values(&texts, &metrics),
@@ -115,7 +118,8 @@ pub async fn values(Path((name, values)): Path<(String, String)>, request: Query
 /// `/api/v2/search/tag/{name}/values`: returns values with their types.
 pub async fn values_v2(Path((name, values)): Path<(String, String)>, request: QueryRequest) -> HttpResult {
     let (values, stats) = tag_values(&request, &path::tag(&name, &values)?).await?;
-    let (format, metrics) = (ReplyFormat::of(&request), search_metrics(&request, &stats));
+    let format = ReplyFormat::of(&request);
+    let metrics = search_metrics(&request, &stats);
     Ok(format.response(match format {
         ReplyFormat::Protobuf => tempo::proto::typed_tag_values(&values, &metrics),
         ReplyFormat::Json => tempo::typed_tag_values(&values, &metrics),

@@ -115,7 +115,8 @@ fn pairs(text: &str) -> base::Result<Vec<(String, String)>> {
 
 /// Reads a value after its opening quote. Returns it with the rest of the text.
 fn quoted_value(text: &str) -> Option<(String, &str)> {
-    let (mut value, mut escaped) = (String::new(), false);
+    let mut value = String::new();
+    let mut escaped = false;
     for (at, c) in text.char_indices() {
         match c {
             '\\' if !escaped => escaped = true,

@@ -24,7 +24,8 @@ pub async fn by_id(Path(id): Path<String>, request: QueryRequest) -> HttpResult 
         return Err(HttpError::new(StatusCode::UNPROCESSABLE_ENTITY, text));
     }
     request.missing.require_none()?;
-    let (groups, format) = (trace.groups, ReplyFormat::of(&request));
+    let groups = trace.groups;
+    let format = ReplyFormat::of(&request);
     let encode = move || match format {
         ReplyFormat::Protobuf => tempo::trace_proto(&groups),
         ReplyFormat::Json => tempo::trace(&groups),
@@ -49,7 +50,8 @@ pub async fn by_id_v2(Path(id): Path<String>, request: QueryRequest) -> HttpResu
         trace.partial.into_iter().chain(request.missing.tell()).chain(left_out).collect();
     let partial = (!reasons.is_empty()).then(|| reasons.join("; "));
     let status = ResponseStatus { metrics: response_metrics(&trace.stats), partial, is_extrapolated: false };
-    let (groups, format) = (trace.groups, ReplyFormat::of(&request));
+    let groups = trace.groups;
+    let format = ReplyFormat::of(&request);
     let encode = move || match format {
         ReplyFormat::Protobuf => tempo::trace_v2_proto(&groups, &status),
         ReplyFormat::Json => tempo::trace_v2(&groups, &status),
@@ -108,7 +110,9 @@ pub(crate) async fn read(
     part: Option<TracePart>,
     span_ids: SpanIds,
 ) -> HttpResult<TraceOutcome> {
-    let (tenants, limits, pool) = (request.tenants.all(), request.limits(), &request.resources.pool);
+    let tenants = request.tenants.all();
+    let limits = request.limits();
+    let pool = &request.resources.pool;
     let view = request.view(&|policy| request.context.stores().traces.select_with_placeholders(policy, pool));
     let whole = TraceEngine::new(view, pool.clone()).with_memory(request.resources.memory.clone());
     let trace = whole.trace_part_by_id(tenants, id, near, part, span_ids, &limits).await?;

@@ -40,7 +40,9 @@ pub async fn report(State(context): State<Context>, tenants: Tenants, body: Byte
     if report.name.is_empty() {
         return Err(HttpError::bad_request("the report of an agent needs a name"));
     }
-    let (tenant, name, detail) = (tenants.single()?, report.name.clone(), report.detail.take());
+    let tenant = tenants.single()?;
+    let name = report.name.clone();
+    let detail = report.detail.take();
     let listed =
         if report.is_only_detail { Ok(()) } else { context.agents().add(tenant, report, now_ms(&context)) };
     let Some((requests, detail)) = context.services().detail.as_ref().zip(detail) else {

@@ -21,8 +21,8 @@ pub async fn list(request: QueryRequest) -> HttpResult {
         )));
     };
     let now_ns = params::time(&request.params, "time", request.now_ns)?.max(0).min(request.now_ns);
-    let (engines, scope) =
-        (engines(&request), Scope { tenants: request.tenants.all().to_vec(), window_ns: MINUTE_NS });
+    let engines = engines(&request);
+    let scope = Scope { tenants: request.tenants.all().to_vec(), window_ns: MINUTE_NS };
     let mut watch = QueryWatch::default();
     let analyzer = alert_analysis::Analyzer::default();
     let check = Check {

@@ -29,7 +29,8 @@ fn requests(context: &Context) -> HttpResult<&DetailRequests> {
 /// Returns the open requests, with what agents have sent for them.
 pub async fn list(State(context): State<Context>, tenants: Tenants) -> HttpResult {
     let tenant = tenants.single()?;
-    let (mut list, policy) = (requests(&context)?.list(tenant).await?, tenants.policy(tenant).clone());
+    let mut list = requests(&context)?.list(tenant).await?;
+    let policy = tenants.policy(tenant).clone();
     if policy.is_unrestricted() {
         return json_of(&list);
     }
@@ -74,7 +75,8 @@ pub async fn ask(State(context): State<Context>, tenants: Tenants, params: Param
     let end_ms = range.end_ns / MS_NS;
     let has_start = !params.get("start").is_empty() || !params.get("since").is_empty();
     let start_ms = if has_start { range.start_ns / MS_NS } else { end_ms - RANGE_MS };
-    let (deletes, tenant) = (context.services().deletes.clone(), tenants.single()?.clone());
+    let deletes = context.services().deletes.clone();
+    let tenant = tenants.single()?.clone();
     let asked = narrowed(&tenants, &tenant, params.get("query").to_owned()).await?;
     let selector = asked.clone();
     compile_in_turn(tenants.single()?, move || {
@@ -115,8 +117,8 @@ pub(crate) async fn ask_for_query(request: &QueryRequest, query: &str, range: Ti
             };
             match detail.ask(tenant, &selector, range, DetailOrigin::Query).await {
                 Ok(asked) if request.now_ns / MS_NS - asked.created_ms < ANSWER_MS => {
-                    let (deletes, range) =
-                        (request.context.services().deletes.as_deref(), (asked.start_ms, asked.end_ms));
+                    let deletes = request.context.services().deletes.as_deref();
+                    let range = (asked.start_ms, asked.end_ms);
                     warnings.push(match check_not_deleted(deletes, tenant, &asked.selector, range) {
                         Err(error) => error.to_string(),
                         Ok(()) => format!(

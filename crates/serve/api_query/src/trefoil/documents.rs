@@ -107,7 +107,8 @@ pub async fn read(
     missing: MissingData,
     Path((kind, name)): Path<(String, String)>,
 ) -> HttpResult {
-    let (documents, kind) = (context.dashboards_reporting_to(&tenants, &missing)?, parse_kind(&kind)?);
+    let documents = context.dashboards_reporting_to(&tenants, &missing)?;
+    let kind = parse_kind(&kind)?;
     let Some(document) = documents.read(kind, &name).await? else {
         return Err(HttpError::new(StatusCode::NOT_FOUND, format!("there is no {} {name:?}", kind.noun())));
     };

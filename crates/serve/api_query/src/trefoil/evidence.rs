@@ -122,7 +122,8 @@ async fn exceptions(
 
 /// Creates the query engines that rules use, but with the permissions and the memory budget of `request`.
 pub(super) fn engines(request: &QueryRequest) -> Engines {
-    let (context, resources) = (&request.context, &request.resources);
+    let context = &request.context;
+    let resources = &request.resources;
     let stores = PerSignal::new(|signal| request.store(signal));
     Engines::new(stores, context.limits().clone(), resources.pool.clone(), context.clock().clone())
         .with_memory(resources.memory.clone())

@@ -26,7 +26,8 @@ const STATUS_DELAY_MAX: Duration = Duration::from_secs(10);
 pub async fn download(mut extensions: Extensions, mut request: QueryRequest) -> HttpResult {
     // A file has no place for warnings that its readers would see.
     request.missing = MissingData::REJECTED;
-    let (scope, has_frames) = (scope(&request)?, boolean(&request, "progress")?);
+    let scope = scope(&request)?;
+    let has_frames = boolean(&request, "progress")?;
     let slot = extensions.get::<Weak<QuerySlot>>().and_then(Weak::upgrade);
     let slot = slot.map(QuerySlot::keep_for_export).transpose()?;
     let mut shutdown = extensions.remove::<ShutdownSignal>().unwrap_or_else(ShutdownSignal::never);
@@ -54,8 +55,10 @@ pub async fn download(mut extensions: Extensions, mut request: QueryRequest) -> 
 }
 
 fn scope(request: &QueryRequest) -> HttpResult<Scope> {
-    let (params, limits) = (&request.params, request.limits());
-    let (format, name) = (params.get("format"), params.get("signal"));
+    let params = &request.params;
+    let limits = request.limits();
+    let format = params.get("format");
+    let name = params.get("signal");
     if !matches!(format, "" | "parquet") {
         return Err(HttpError::bad_request(format!("format is {format:?}, must be parquet")));
     }

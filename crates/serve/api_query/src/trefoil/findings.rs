@@ -150,7 +150,8 @@ pub(super) fn past_part(request: &QueryRequest, range: TimeRange) -> HttpResult<
 
 /// Returns a lookup for the server's own changes, limited to what the caller may see.
 fn change_lookup(request: &QueryRequest) -> Option<ChangeLookup> {
-    let (changes, tenants) = (request.context.services().own_changes.clone()?, request.tenants.clone());
+    let changes = request.context.services().own_changes.clone()?;
+    let tenants = request.tenants.clone();
     Some(Arc::new(move |tenant: &Tenant, is_restricted| {
         changes.of_tenant(tenant, is_restricted || !tenants.policy(tenant).is_unrestricted())
     }))
@@ -158,7 +159,8 @@ fn change_lookup(request: &QueryRequest) -> Option<ChangeLookup> {
 
 /// Returns a reader with the permissions and limits of `request`.
 pub(super) fn reader(request: &QueryRequest) -> HttpResult<Reader> {
-    let (tenants, lookup) = (request.tenants.all().to_vec(), change_lookup(request));
+    let tenants = request.tenants.all().to_vec();
+    let lookup = change_lookup(request);
     Ok(Reader {
         stores: PerSignal::new(|signal| request.store(signal)),
         pool: request.resources.pool.clone(),
@@ -176,7 +178,8 @@ pub(super) fn reader(request: &QueryRequest) -> HttpResult<Reader> {
 
 /// Diagnoses `range` for the environment and namespace that the request names.
 pub(super) async fn diagnose(request: &QueryRequest, range: TimeRange) -> HttpResult<Answer> {
-    let (environment, namespace) = (filter(request, "environment")?, filter(request, "namespace")?);
+    let environment = filter(request, "environment")?;
+    let namespace = filter(request, "namespace")?;
     let is_filtered = !environment.is_empty() || !namespace.is_empty();
     let (expected, note) = marks::of_query(request, Subject::Finding).await;
     let reader = reader(request)?;
@@ -187,7 +190,8 @@ pub(super) async fn diagnose(request: &QueryRequest, range: TimeRange) -> HttpRe
             let Request { environment, namespace, expected, .. } = &subject;
             let changes = Vec::from_iter(reader.changes.iter().map(|one| (&one.text, one.at_ns)));
             let parameters = format!("{:?}", (environment, namespace, expected, changes, &reader.limits));
-            let (tenants, memory) = (reader.tenants.clone(), reader.memory.clone());
+            let tenants = reader.tenants.clone();
+            let memory = reader.memory.clone();
             let question =
                 Question { tenants, parameters, range, now_ns: request.now_ns, memory, is_of_rules: false };
             cache.share(question, compute).await?

@@ -21,7 +21,9 @@ use model::TimeRange;
 pub async fn preview(State(context): State<Context>, request: Parts, body: Bytes) -> HttpResult {
     // Do not read the body as a form, although curl labels it as one by default.
     let request = QueryRequest::from_request(Request::from_parts(request, Body::empty()), &context).await?;
-    let (tenants, limits, rules) = (&request.tenants, request.limits(), text::parse_rules(&body, true)?);
+    let tenants = &request.tenants;
+    let limits = request.limits();
+    let rules = text::parse_rules(&body, true)?;
     let tenant = tenants.single()?;
     context.quotas().check_count(tenant, quota::ObjectKind::IngestRule, rules.len())?;
     let signal =
@@ -33,7 +35,8 @@ pub async fn preview(State(context): State<Context>, request: Parts, body: Bytes
     let range = limits::clamp_range(requested, &limits, request.now_ns)?;
     let lookback = limits.max_query_lookback;
     // A restricted reader may not list the rules, so the preview must not show their effects.
-    let (mut active_rules, mut has_newer_rule) = (Vec::new(), false);
+    let mut active_rules = Vec::new();
+    let mut has_newer_rule = false;
     if !tenants.is_restricted() {
         let stored = context
             .services()

@@ -103,7 +103,8 @@ pub async fn set_error_state(
     body: Bytes,
 ) -> HttpResult {
     check_id(&id)?;
-    let (MarkBody { state, comment }, tenant) = (parse(&body)?, tenants.single()?);
+    let MarkBody { state, comment } = parse(&body)?;
+    let tenant = tenants.single()?;
     let mark = match state.as_str() {
         "resolved" => Some(MarkState::Resolved),
         "ignored" => Some(MarkState::Ignored),
@@ -224,7 +225,8 @@ async fn visible_marks(
     let stores = Vec::from_iter(sets.map(|id| store.of_team(id)));
     let lists = Vec::from_iter(stores.iter().map(|store| store.list(tenant, subject)));
     let mut lists = try_join_all(lists).await?.into_iter();
-    let (mut marks, hidden) = (lists.next().unwrap_or_default(), policy.hidden());
+    let mut marks = lists.next().unwrap_or_default();
+    let hidden = policy.hidden();
     for (id, mark) in lists.flatten() {
         if marks.get(&id).is_none_or(|known| known.time_ms <= mark.time_ms) {
             marks.insert(id, mark);
@@ -281,7 +283,8 @@ fn store(context: &Context, tenants: &Tenants) -> HttpResult<MarkStore> {
 
 /// All sets of marks in which the caller changes errors.
 fn error_stores(context: &Context, tenants: &Tenants) -> HttpResult<Vec<MarkStore>> {
-    let (own, others) = (store(context, tenants)?, other_sets(tenants.single()?, tenants, Subject::Error));
+    let own = store(context, tenants)?;
+    let others = other_sets(tenants.single()?, tenants, Subject::Error);
     Ok(once(own.clone()).chain(others.into_iter().map(|id| own.of_team(id))).collect())
 }
 

@@ -26,7 +26,8 @@ pub async fn newest(request: QueryRequest) -> HttpResult {
         text => query::promql::parse_selector(text).map_err(|error| params::invalid("selector", error))?,
     };
     let range = TimeRange::new(0, request.now_ns.saturating_add(AHEAD_NS));
-    let (store, mut newest_ns) = (request.store(signal), None);
+    let store = request.store(signal);
+    let mut newest_ns = None;
     for selection in request.selections(signal, range, &matchers) {
         let mut runs = store.select(Selection {
             projection: Projection { body: false, metadata: false },

@@ -12,7 +12,8 @@ pub async fn service_map(request: QueryRequest) -> HttpResult {
         "false" => false,
         _ => return Err(HttpError::bad_request("durations must be true or false")),
     };
-    let (range, service) = (request.params.forward_range(request.now_ns)?, request.params.get("service"));
+    let range = request.params.forward_range(request.now_ns)?;
+    let service = request.params.get("service");
     let map = data_summaries::service_map::read(&request, range, service, has_durations).await?;
     request.json_with_warnings(json_text(&map)?)
 }

@@ -27,12 +27,14 @@ pub async fn tree(params: Params) -> HttpResult {
 }
 
 fn answer(params: &Params) -> HttpResult {
-    let (text, name) = (params.get("query"), params.get("language"));
+    let text = params.get("query");
+    let name = params.get("language");
     let language = Language::from_text(name).ok_or_else(|| {
         HttpError::bad_request(format!("language is {name:?}; use one of promql, logql, traceql"))
     })?;
     let nodes = syntax_tree(text, language)?;
-    let (mut positions, mut units) = (vec![0], 0);
+    let mut positions = vec![0];
+    let mut units = 0;
     for c in text.chars() {
         units += c.len_utf16();
         positions.extend(std::iter::repeat_n(units, c.len_utf8()));

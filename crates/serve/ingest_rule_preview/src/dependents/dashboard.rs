@@ -32,7 +32,8 @@ pub(super) fn queries(entry: &Entry, content: &[u8]) -> Result<Vec<Query>> {
     }
     let variables = Some(Arc::new(contents.variables));
     let queries = contents.queries.into_iter().map(|(title, text, language, legend)| {
-        let (name, location) = (entry.summary.title.clone(), entry.name.clone());
+        let name = entry.summary.title.clone();
+        let location = entry.name.clone();
         let part = title.chars().take(TITLE_CHARS_MAX).collect();
         Query {
             place: Place { kind: Kind::Dashboard, name, location, part },

@@ -104,7 +104,8 @@ struct Finds {
 /// Returns the effect of the rules on `selector`, if they have one.
 pub fn compare(selector: &Selector, trial: &Trial) -> Result<Option<Finding>> {
     check_metric_is_known(selector)?;
-    let (mut difference, mut streams) = (Difference::default(), Finds::default());
+    let mut difference = Difference::default();
+    let mut streams = Finds::default();
     for (labels, fate) in &trial.streams {
         difference.add_stream(selector, labels, &fate.outputs, &mut streams)?;
     }
@@ -119,7 +120,8 @@ pub fn compare(selector: &Selector, trial: &Trial) -> Result<Option<Finding>> {
 }
 
 fn compare_awaited(selector: &Selector, trial: &Trial, has_streams: bool) -> Result<Option<Finding>> {
-    let (mut difference, mut streams) = (Difference::default(), Finds::default());
+    let mut difference = Difference::default();
+    let mut streams = Finds::default();
     for labels in awaited::streams(selector, trial, has_streams)? {
         let (outputs, loses_rows) = trial.try_stream(&trial.rules, &labels)?;
         difference.loses |= loses_rows;
@@ -217,12 +219,11 @@ impl Difference {
     /// Compares the rows that the rules change. The result's `before` covers only the chunks that have such
     /// rows.
     fn add_rows(&mut self, selector: &Selector, trial: &Trial) -> Result<Finds> {
-        let (mut scratch, mut finds) = (Scratch::default(), Finds::default());
+        let mut scratch = Scratch::default();
+        let mut finds = Finds::default();
         for chunk in trial.changed.by_rank.values() {
-            let (before, after) = (
-                rows_of(selector, &chunk.before, &mut scratch)?,
-                rows_of(selector, &chunk.after, &mut scratch)?,
-            );
+            let before = rows_of(selector, &chunk.before, &mut scratch)?;
+            let after = rows_of(selector, &chunk.after, &mut scratch)?;
             finds.before |= !before.values.is_empty();
             finds.after |= !after.values.is_empty();
             self.loses |= after.values.len() < before.values.len() || after.bytes < before.bytes;
@@ -274,7 +275,8 @@ struct Rows {
 
 fn rows_of(selector: &Selector, batch: &Batch, scratch: &mut Scratch) -> Result<Rows> {
     check_cancelled()?;
-    let (mut found, needs) = (Rows::default(), &selector.needs);
+    let mut found = Rows::default();
+    let needs = &selector.needs;
     for stream in batch.streams().filter(|stream| matches(selector, stream.labels)) {
         let of_span =
             |row| Vec::from_iter(needs.named.iter().map(|name| spans::value_of(name, stream.labels, row)));

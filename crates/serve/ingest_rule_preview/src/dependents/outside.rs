@@ -13,7 +13,8 @@ use tokio::time::timeout_at;
 pub async fn warnings(preview: &Preview, trial: &Arc<Trial>, found: &Dependents) -> Result<Vec<String>> {
     let has_effect = trial.affected_rows > 0 || trial.changed_streams().next().is_some();
     let Some(log) = preview.reads.clone().filter(|_| has_effect) else { return Ok(Vec::new()) };
-    let (trial, mut lease) = (trial.clone(), preview.memory.lease(0)?);
+    let trial = trial.clone();
+    let mut lease = preview.memory.lease(0)?;
     let job = preview.pool.run(move || {
         let with_changed_rows = trial.changed.by_rank.values().flat_map(|chunk| chunk.before.streams());
         let with_changed_rows = Vec::from_iter(with_changed_rows.map(|stream| stream.labels.to_owned()));

@@ -122,7 +122,8 @@ fn of_spansets(expr: &SpansetExpr, labels: &[String], out: &mut Vec<Selector>) -
             of_spansets(&binary.left, labels, out).and_then(|()| of_spansets(&binary.right, labels, out))
         }
         SpansetExpr::Filter(filter) => {
-            let (mut labels, mut matchers) = (labels.to_vec(), Vec::new());
+            let mut labels = labels.to_vec();
+            let mut matchers = Vec::new();
             collect_fields(filter, &mut labels, out)?;
             add_other_spans(&mut labels, out)?;
             let filter = SpanFilter::parse(&text_of(&relaxed(filter, &mut matchers)))?;
@@ -161,7 +162,8 @@ fn relaxed(filter: &FieldExpr, matchers: &mut Vec<Matcher>) -> FieldExpr {
     if let FieldExpr::Binary(binary) = filter
         && binary.op == FieldOp::And
     {
-        let (left, right) = (relaxed(&binary.left, matchers), relaxed(&binary.right, matchers));
+        let left = relaxed(&binary.left, matchers);
+        let right = relaxed(&binary.right, matchers);
         return FieldExpr::Binary(Box::new(FieldBinary { op: FieldOp::And, left, right }));
     }
     let text = text_of(filter);

@@ -45,7 +45,8 @@ fn argument(tokens: &[Token<'_>], at: usize) -> Option<String> {
 
 /// Reads an action up to its closing braces, and returns the text after them too.
 fn tokens(mut rest: &str) -> (Vec<Token<'_>>, &str) {
-    let (mut tokens, is_in_word) = (Vec::new(), |c: char| c.is_alphanumeric() || "_$.".contains(c));
+    let mut tokens = Vec::new();
+    let is_in_word = |c: char| c.is_alphanumeric() || "_$.".contains(c);
     while let Some(next) = rest.chars().next() {
         let after = &rest[next.len_utf8()..];
         rest = if let Some(after) = rest.strip_prefix("}}") {
@@ -68,7 +69,8 @@ fn tokens(mut rest: &str) -> (Vec<Token<'_>>, &str) {
 
 /// Reads a string up to its closing `quote`, and returns the text after it too.
 fn literal(rest: &str, quote: char) -> (String, &str) {
-    let (mut text, mut chars) = (String::new(), rest.chars());
+    let mut text = String::new();
+    let mut chars = rest.chars();
     while let Some(next) = chars.next().filter(|next| *next != quote) {
         if next == '\\' && quote == '"' {
             text.extend(chars.next().map(|escaped| if "nt".contains(escaped) { ' ' } else { escaped }));

@@ -29,7 +29,8 @@ async fn store() -> Arc<MemoryStore> {
         )
         .await;
         for (name, kind) in [("ping", 2), ("pay", 2), ("query", 3)] {
-            let (mut body, attributes) = (Vec::new(), labels("user=anna"));
+            let mut body = Vec::new();
+            let attributes = labels("user=anna");
             Span { trace_id: [1; 16], span_id: [kind; 8], name: name.into(), kind, ..Span::default() }
                 .encode_body(&mut body);
             let row = RowRef { ts_ns: 1, body: &body, metadata: attributes.as_ref() };
@@ -71,7 +72,8 @@ async fn listed(rule: &str, dashboard: Value, rule_file: &str, keys: &[&str]) ->
 
 #[tokio::test(start_paused = true)]
 async fn each_query_gets_its_effect() {
-    let (mut rule, mut wrong) = ("", Vec::new());
+    let mut rule = "";
+    let mut wrong = Vec::new();
     for line in include_str!("cases.txt").lines().filter(|line| !line.is_empty() && !line.starts_with('#')) {
         let Some((effect, query)) = line.strip_prefix("  ").and_then(|case| case.split_once(' ')) else {
             rule = line;

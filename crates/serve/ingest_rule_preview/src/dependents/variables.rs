@@ -70,8 +70,10 @@ fn parse(language: Language, text: &str, result: &Needs) -> Result<Vec<Selector>
 /// `attempt` is read as a number in base 5, with one digit for each distinct variable that needs a guess. If
 /// a remainder is left at the end, all combinations have been tried.
 fn substitute(mut rest: &str, values: &BTreeMap<String, String>, mut attempt: usize) -> Option<String> {
-    let (mut out, mut chosen) = (String::new(), BTreeMap::new());
-    let (mut quote, mut is_escaped) = (None, false);
+    let mut out = String::new();
+    let mut chosen = BTreeMap::new();
+    let mut quote = None;
+    let mut is_escaped = false;
     while let Some(next) = rest.chars().next() {
         if let Some((name, after)) = variable(rest).filter(|_| !is_escaped) {
             let value = match quote {

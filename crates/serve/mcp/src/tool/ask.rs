@@ -85,7 +85,9 @@ pub async fn search_traces(
 }
 
 async fn run(call: &Call<'_>) -> ToolResult {
-    let (query, language, range) = (call.text("query"), call.language()?, call.range()?);
+    let query = call.text("query");
+    let language = call.language()?;
+    let range = call.range()?;
     let mut answer = json!({"start": second_text(range.start_ns), "end": second_text(range.end_ns)});
     let (name, found) = if language == Language::Traceql && finds_traces(query) {
         ("traces", search_traces(call, query, range, call.limit()).await?)

@@ -68,7 +68,9 @@ fn answer_fields() -> Fields {
 type Side<'a> = (&'a str, TimeRange);
 
 async fn run(call: &Call<'_>) -> ToolResult {
-    let (query, language, range) = (call.text("query"), call.language()?, call.range()?);
+    let query = call.text("query");
+    let language = call.language()?;
+    let range = call.range()?;
     // By default, the same query is compared with the preceding range, and a `baseline` query is evaluated
     // over the same range.
     let (other, offset_ns) = match call.text("baseline") {

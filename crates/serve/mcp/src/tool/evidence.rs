@@ -77,12 +77,15 @@ fn answer_fields() -> Fields {
 }
 
 async fn run(call: &Call<'_>) -> ToolResult {
-    let (name, chosen, range) = (call.text("alert"), call.text("service"), call.range()?);
+    let name = call.text("alert");
+    let chosen = call.text("service");
+    let range = call.range()?;
     if name.is_empty() && chosen.is_empty() {
         return Err(ToolError::invalid("give alert or service; the tool overview lists both"));
     }
     let resolved = namesakes::resolve(call, chosen, range).await?;
-    let (chosen, chosen_place) = (resolved.name.as_str(), &resolved.place);
+    let chosen = resolved.name.as_str();
+    let chosen_place = &resolved.place;
     let mut alerts = alerts(call, name, range).await?;
     alerts.retain(|alert| !namesakes::place_of(&alert["labels"]).contradicts(chosen_place));
     // Keep the alerts of the requested service, or of any service if none was requested. An alert without a
@@ -168,7 +171,8 @@ async fn past_alerts(call: &Call<'_>, name: &str, range: TimeRange) -> ToolResul
         let times: Vec<i64> = times.map(|seconds| seconds as i64).collect();
         // A gap of more than one step separates two periods of firing.
         let last = times.chunk_by(|a, b| b - a <= step + 1).last()?;
-        let (since_ns, until_ns) = (last.first()? * SECOND_NS, last.last()? * SECOND_NS);
+        let since_ns = last.first()? * SECOND_NS;
+        let until_ns = last.last()? * SECOND_NS;
         let has_ended = until_ns + (step + 1) * SECOND_NS < range.end_ns;
         let mut alert = json!({
             "name": cut(name, VALUE_CHARS_MAX),

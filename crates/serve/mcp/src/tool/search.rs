@@ -91,9 +91,11 @@ async fn run(call: &Call<'_>) -> ToolResult {
     let range = call.range()?;
     let service = namesakes::resolve(call, call.text("service"), range).await?;
     let lines = selector(&service.name, call.text("text"));
-    let (level, place) = (call.text("level"), namesakes::line_filters(&service.place));
+    let level = call.text("level");
+    let place = namesakes::line_filters(&service.place);
     let queries = queries(&lines, level, &place);
-    let (query, (count, groups)) = (&queries[0], groups(call, &queries, range, call.limit()).await?);
+    let query = &queries[0];
+    let (count, groups) = groups(call, &queries, range, call.limit()).await?;
     if count == 0 {
         call.note("no line matches; try a longer range, and see the tool overview for the names of services");
     }
@@ -159,7 +161,8 @@ pub async fn groups(
     range: TimeRange,
     limit: usize,
 ) -> ToolResult<(usize, Vec<Value>)> {
-    let (mut answers, mut lines) = (Vec::new(), Vec::new());
+    let mut answers = Vec::new();
+    let mut lines = Vec::new();
     for query in queries {
         answers.push(newest(call, query, range).await?);
     }
@@ -196,7 +199,8 @@ pub async fn groups(
 /// from the fields that `MESSAGE_FIELD` matches, otherwise from the whole line. An HTTP status counts as a
 /// further word.
 fn message_words(text: &str) -> Vec<String> {
-    let (mut has_message, mut found) = (false, Vec::new());
+    let mut has_message = false;
+    let mut found = Vec::new();
     for field in MESSAGE_FIELD.iter().flat_map(|pattern| pattern.captures_iter(text)) {
         let name = field.get(1).or_else(|| field.get(2)).map_or("", |name| name.as_str());
         let own = words(field.get(3).map_or("", |value| value.as_str()));
@@ -244,7 +248,8 @@ fn is_written_without_spaces(c: char) -> bool {
 
 /// Converts a group to JSON. `group` must be non-empty and sorted newest first.
 fn group_json(group: &[&Line<'_>]) -> Value {
-    let (newest, oldest) = (group[0], group[group.len() - 1]);
+    let newest = group[0];
+    let oldest = group[group.len() - 1];
     let mut json = json!({
         "count": group.len(),
         "service": cut(newest.label("service_name"), VALUE_CHARS_MAX),

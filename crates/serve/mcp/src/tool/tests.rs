@@ -117,7 +117,8 @@ async fn sorted_lines_keep_their_order() {
 }
 
 fn alerts_api(path: &str, params: &Value) -> Value {
-    let (labels, since) = (json!({"alertname": "Sick", "service": "web"}), "2027-01-15T07:50:00Z");
+    let labels = json!({"alertname": "Sick", "service": "web"});
+    let since = "2027-01-15T07:50:00Z";
     match path {
         "/prometheus/api/v1/alerts" => {
             json!({"data": {"alerts": [{"labels": labels, "state": "firing", "activeAt": since}]}})

@@ -179,7 +179,8 @@ fn tree<'a>(spans: &'a [Span<'a>]) -> Vec<(usize, &'a Span<'a>)> {
             _ => roots.push(at),
         }
     }
-    let (mut ordered, mut is_listed) = (Vec::new(), vec![false; spans.len()]);
+    let mut ordered = Vec::new();
+    let mut is_listed = vec![false; spans.len()];
     // Spans in a cycle cannot be reached from a root, so every span is also tried as a root afterwards.
     for root in roots.into_iter().chain(0..spans.len()) {
         let mut waiting = vec![(0, root)];
@@ -200,7 +201,8 @@ fn tree<'a>(spans: &'a [Span<'a>]) -> Vec<(usize, &'a Span<'a>)> {
 fn shown_spans(tree: &[(usize, &Span<'_>)], limit: usize, trace_start_ns: i64) -> Vec<Value> {
     // Recover the index of each span's parent from the depths. `path` holds the ancestors of the current
     // span.
-    let (mut parents, mut path) = (Vec::<Option<usize>>::new(), Vec::<usize>::new());
+    let mut parents = Vec::<Option<usize>>::new();
+    let mut path = Vec::<usize>::new();
     for (at, (depth, _)) in tree.iter().enumerate() {
         path.truncate(*depth);
         parents.push(path.last().copied());

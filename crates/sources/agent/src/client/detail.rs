@@ -73,7 +73,8 @@ impl Client {
             before.iter().find(|open| open.request == request).cloned().unwrap_or_else(|| {
                 let answered = detail.answered.get(&self.request_key(tenant, &request));
                 let new = || DetailProgress { id: request.id.clone(), ..DetailProgress::default() };
-                let (has_caught_up, progress) = (answered.is_some(), answered.unwrap_or_else(new));
+                let has_caught_up = answered.is_some();
+                let progress = answered.unwrap_or_else(new);
                 OpenRequest { request, next: START, progress, has_caught_up }
             })
         };
@@ -114,7 +115,8 @@ impl Client {
         // Rows can arrive late, so a request stays open until `LATE_ROWS_NS` after the end of its time range.
         let is_over = self.outbox.clock().now_ns()
             > open.request.end_ms.saturating_mul(MS_NS).saturating_add(LATE_ROWS_NS);
-        let (log, from) = (detail.clone(), open.next);
+        let log = detail.clone();
+        let from = open.next;
         let read = base::task::spawn_blocking_job("detail_read", move || log.read(&selection, from)).await;
         let portion = read.map_err(|error| Error::bug("reading detail panicked").with_source(error))??;
         let send = async {

@@ -165,7 +165,9 @@ impl Client {
         let records = &Arc::new(Mutex::new(records));
         let pauses = Backoff::new(Duration::from_millis(500), Duration::from_secs(10));
         let written = retry(pauses, |_| async move {
-            let (own, records, clock) = (file.clone(), records.clone(), self.outbox.clock().clone());
+            let own = file.clone();
+            let records = records.clone();
+            let clock = self.outbox.clock().clone();
             let result = base::task::spawn_blocking_job("agent_file_exporter", move || {
                 own.write(&mut records.lock(), &clock)
             })

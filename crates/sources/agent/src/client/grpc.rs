@@ -56,7 +56,8 @@ impl Channel {
     /// # Errors
     /// [`base::ErrorKind::Invalid`] for certificates that cannot be used.
     pub fn request(&self, url: &Url) -> Result<RequestBuilder> {
-        let (mut named, name) = (url.clone(), &self.options.tls_config.server_name);
+        let mut named = url.clone();
+        let name = &self.options.tls_config.server_name;
         // Puts the TLS server name into the URL, because proxies choose the certificate and the backend by
         // it. `Alias` makes the connection still go to the original host.
         if url.scheme() == "https" && !name.is_empty() && name.parse::<std::net::IpAddr>().is_err() {

@@ -152,8 +152,8 @@ impl Addresses {
 /// Rejects combinations of keys in which one would have no effect.
 fn check_keys(config: &ClientConfig) -> Result<()> {
     let any = |urls: &[&String]| urls.iter().any(|url| !url.is_empty());
-    let (is_grpc, has_exact) =
-        (config.otlp_protocol == "grpc", any(&[&config.otlp_logs_url, &config.otlp_metrics_url]));
+    let is_grpc = config.otlp_protocol == "grpc";
+    let has_exact = any(&[&config.otlp_logs_url, &config.otlp_metrics_url]);
     let has_server = config.kafka_producer.is_some()
         || any(&[&config.url, &config.otlp_url, &config.metrics_url, &config.traces_url]);
     let targets = [has_server, config.file_exporter.is_some(), config.prometheus_exporter.is_some()];

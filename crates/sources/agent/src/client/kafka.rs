@@ -23,7 +23,8 @@ impl Client {
             FIRST_PAUSE.min(pauses.min_period.duration()),
             PAUSE_MAX.min(pauses.max_period.duration()),
         );
-        let (streams, started) = (request.streams(), Instant::now());
+        let streams = request.streams();
+        let started = Instant::now();
         let result = producer.write(request.outgoing(&streams), &headers, pauses, &note).await;
         self.status.lock().error = None;
         let written = match result {

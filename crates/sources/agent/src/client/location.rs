@@ -52,7 +52,8 @@ impl Client {
     /// Posts `request`, after finding out, if necessary, whether the client's `url` is a prefix.
     pub(super) async fn post(&self, request: &Request<'_>, body: Bytes, timeout: Duration) -> Result<Answer> {
         if let Some(below) = self.location.alternative() {
-            let (at_given, at_below) = (request.target(&self.location.given), request.target(below));
+            let at_given = request.target(&self.location.given);
+            let at_below = request.target(below);
             let has_worked =
                 |url: &reqwest::Url| self.working_targets.proof(url.as_str(), request.tenant()).is_some();
             // A push of log lines can try both addresses itself. Other requests rely on an address that has

@@ -194,8 +194,8 @@ impl Naming {
         }
         let mut labels = LabelMap::new();
         for pair in attributes {
-            let (known, value) =
-                (labels.entry(self.label_name(&pair.key)).or_default(), text(pair.value.text()));
+            let known = labels.entry(self.label_name(&pair.key)).or_default();
+            let value = text(pair.value.text());
             if !joins || known.is_empty() {
                 *known = value;
             } else if *known != value && !value.is_empty() {
@@ -255,8 +255,8 @@ impl Naming {
         let is_promoted = |pair: &&KeyValue<'_>| {
             self.promotes_resource && !(self.excludes_service && IDENTIFYING.contains(&&*pair.key))
         };
-        let (mut defaults, mut overrides) =
-            (self.constants(), self.labels(resource.iter().filter(is_promoted)));
+        let mut defaults = self.constants();
+        let mut overrides = self.labels(resource.iter().filter(is_promoted));
         match self.conventions {
             Conventions::Alloy => defaults.extend(own),
             _ => overrides.extend(own),

@@ -77,7 +77,8 @@ impl OtlpFormat {
             .map_err(|error| Error::bug("cannot compress a request").with_source(error))?;
         Ok(match self.transport {
             Transport::Grpc => {
-                let (flag, length) = ([u8::from(self.compression.is_some())], message.len() as u32);
+                let flag = [u8::from(self.compression.is_some())];
+                let length = message.len() as u32;
                 [&flag[..], &length.to_be_bytes()[..], &message[..]].concat().into()
             }
             _ => message,
@@ -140,7 +141,9 @@ fn split(message: &[u8], levels: &[&[u32]]) -> Option<[Vec<u8>; 2]> {
     let (numbers, deeper) = levels.split_first()?;
     let put =
         |out: &mut Vec<u8>, number: u32, bytes: &[u8]| put_message(out, number, |out| out.extend(bytes));
-    let (mut fields, mut common, mut items) = (FieldReader::new(message, "request"), Vec::new(), Vec::new());
+    let mut fields = FieldReader::new(message, "request");
+    let mut common = Vec::new();
+    let mut items = Vec::new();
     while let Some((number, value)) = fields.next_field().ok()? {
         match value {
             FieldValue::Bytes(bytes) if numbers.contains(&number) => items.push((number, bytes)),

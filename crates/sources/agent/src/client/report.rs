@@ -104,7 +104,8 @@ impl Client {
     }
 
     fn agent_report(&self, interval: Duration) -> AgentReport {
-        let (sources, status) = (self.facts.sources.all(), self.status.lock().clone());
+        let sources = self.facts.sources.all();
+        let status = self.status.lock().clone();
         let failed = sources.iter().filter_map(|source| Some((source.known_name(), source.error.as_ref()?)));
         let reload = self.facts.reload_error.lock().clone().map(|error| format!("configuration: {error}"));
         let errors = reload

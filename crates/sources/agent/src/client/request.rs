@@ -95,9 +95,11 @@ pub fn requests<'r>(records: &'r [Record], config: &ClientConfig, part: OutboxPa
 
 /// Joins consecutive requests with OTLP logs of one tenant. Otherwise each read of a file and each datagram would take a round trip.
 fn join_logs(requests: Vec<Request<'_>>, bytes_max: usize) -> Vec<Request<'_>> {
-    let (mut joined, mut rest) = (Vec::new(), requests.into_iter().peekable());
+    let mut joined = Vec::new();
+    let mut rest = requests.into_iter().peekable();
     while let Some(mut first) = rest.next() {
-        let (mut bodies, mut bytes): (Vec<Bytes>, usize) = (vec![first.otlp()], first.encoded_bytes());
+        let mut bodies: Vec<Bytes> = vec![first.otlp()];
+        let mut bytes: usize = first.encoded_bytes();
         while let Some(next) =
             rest.next_if(|next| next.tenant == first.tenant && bytes + next.encoded_bytes() <= bytes_max)
         {

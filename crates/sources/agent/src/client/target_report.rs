@@ -24,10 +24,13 @@ impl Client {
             return std::future::pending().await;
         }
         // `Backoff` does not fit: the maximum changes with the answers, and jitter would exceed the interval that a report announces.
-        let (mut pause, mut pause_max) = (FIRST_PAUSE.min(interval), interval);
+        let mut pause = FIRST_PAUSE.min(interval);
+        let mut pause_max = interval;
         // `takes_reports` is set once the server has accepted a report. `server_has_list` says that it holds
         // a non-empty list, which an empty report must clear when the last scrape job is gone.
-        let (mut takes_reports, mut server_has_list, mut last_status) = (false, false, StatusCode::OK);
+        let mut takes_reports = false;
+        let mut server_has_list = false;
+        let mut last_status = StatusCode::OK;
         loop {
             tokio::time::sleep(pause.min(pause_max)).await;
             pause = pause.saturating_mul(2).min(pause_max);
@@ -84,7 +87,8 @@ impl Client {
     }
 
     fn target_report(&self, mut list: TargetList, interval: Duration) -> TargetReport {
-        let (agent, removed) = (hostname(), scrape::list::truncate(&mut list, usize::MAX, LIST_BYTES_MAX));
+        let agent = hostname();
+        let removed = scrape::list::truncate(&mut list, usize::MAX, LIST_BYTES_MAX);
         if removed > 0 {
             list.warnings.push(format!(
                 "the agent {agent} left {removed} entries out of its report of at most {LIST_BYTES_MAX} bytes, healthy targets first; \

@@ -75,7 +75,8 @@ impl GraphInput {
     pub fn metric_servers(&self) -> BTreeSet<String> {
         let to_all = Route::default();
         let mut open = vec![self.routes.as_ref().map_or(&to_all, |routes| &routes.metrics)];
-        let (mut names, mut seen) = (BTreeSet::new(), BTreeSet::new());
+        let mut names = BTreeSet::new();
+        let mut seen = BTreeSet::new();
         while let Some(route) = open.pop() {
             let clients = self.graph.settings.clients.iter().filter(|client| client.is_among(&route.servers));
             names.extend(clients.map(|client| client.name.clone()));

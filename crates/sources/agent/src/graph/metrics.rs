@@ -190,7 +190,8 @@ fn exemplars(row: &SeriesRow) -> impl Iterator<Item = FieldContent<'static>> {
 
 /// Groups the series with float samples by the metric to which they belong.
 fn families<'r>(rows: &[&'r SeriesRow], options: MetricOptions) -> Families<'r> {
-    let (guessed, mut families) = (guessed_kinds(rows), Families::new());
+    let guessed = guessed_kinds(rows);
+    let mut families = Families::new();
     for row in rows.iter().filter(|row| !row.floats.is_empty()) {
         let (base, kind) =
             if options.ignores_metadata { (row.name(), Kind::Gauge) } else { family_of(row, &guessed) };
@@ -282,7 +283,8 @@ impl Family<'_> {
             points.push(point);
         }
         for ((labels, ts_ms), parts) in self.points {
-            let (start, mut point) = (start(&labels), parts.point(self.kind, labels, ts_ms));
+            let start = start(&labels);
+            let mut point = parts.point(self.kind, labels, ts_ms);
             point.set_field(2, start);
             points.push(point);
         }

@@ -90,7 +90,8 @@ mod tests {
         let step =
             PodLabels::new(&json!({"labels": {"team": "a.io/team"}, "wait_for_pod": true}), pods).unwrap();
         let row = |pairs: &[(&str, &str)]| SeriesRow { labels: labels("", pairs), ..SeriesRow::default() };
-        let (web, node) = ([("namespace", "shop"), ("pod", "web")], [("node", "a")]);
+        let web = [("namespace", "shop"), ("pod", "web")];
+        let node = [("node", "a")];
         let own = [web[0], web[1], ("team", "own")];
         let rows = vec![row(&web), row(&own), row(&[web[0], ("pod", "new")]), row(&node)];
         assert_eq!(step.apply(rows), [row(&[web[0], web[1], ("team", "pay")]), row(&own), row(&node)]);

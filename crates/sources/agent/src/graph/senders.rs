@@ -72,7 +72,9 @@ mod tests {
 
     #[tokio::test]
     async fn a_request_waits_until_its_pod_is_known() {
-        let (senders, pods, address) = (NewSenders::default(), PodTable::default(), [10, 1, 0, 5].into());
+        let senders = NewSenders::default();
+        let pods = PodTable::default();
+        let address = [10, 1, 0, 5].into();
         let mut pod = LabelsBuilder::default();
         pod.set("__meta_kubernetes_pod_uid", "u").set("__meta_kubernetes_pod_ip", "10.1.0.5");
         let is_known_then = async {

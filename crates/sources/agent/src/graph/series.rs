@@ -106,7 +106,8 @@ pub fn requests(rows: &[SeriesRow], tenant: Option<&Tenant>) -> Result<Vec<Signa
 impl SeriesRow {
     /// The row of a series. Exemplars are left out, because Trefoil's own metrics have none.
     pub fn new(series: &Series<'_>) -> Self {
-        let (floats, histograms) = (series.floats.clone(), series.histograms.clone());
+        let floats = series.floats.clone();
+        let histograms = series.histograms.clone();
         Self { labels: labels(&series.labels), floats, histograms, ..Self::default() }
     }
 
@@ -206,8 +207,8 @@ impl SeriesOptions {
             ..TranslationOptions::default()
         };
         let promotes_all = is_on("resource_to_telemetry_conversion", false);
-        let (has_target_info, honors_metadata) =
-            (is_on("include_target_info", true), is_on("honor_metadata", false));
+        let has_target_info = is_on("include_target_info", true);
+        let honors_metadata = is_on("honor_metadata", false);
         let conventions = match keys.text("conventions").as_deref() {
             None => None,
             Some("alloy") => Some(Conventions::Alloy),

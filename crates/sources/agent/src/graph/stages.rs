@@ -105,7 +105,8 @@ impl Graph {
     /// Restores the lines that stages held when an earlier process was killed. Must run before the sources
     /// start.
     pub async fn restore(&self, outbox: &Outbox, intake: &Intake, now_ns: i64) {
-        let (mut out, mut entries) = (Output::default(), Vec::new());
+        let mut out = Output::default();
+        let mut entries = Vec::new();
         for stages in self.shared_stages() {
             let restored = stages.restore(outbox);
             out.positions.extend(restored.positions);

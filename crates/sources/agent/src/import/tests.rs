@@ -8,7 +8,8 @@ const STORAGES: [&[u8]; 2] =
 fn positions_of_the_collector_are_taken_over() {
     for storage in STORAGES {
         let dir = tempfile::tempdir().unwrap();
-        let (storages, logs) = (dir.path().join("storage"), dir.path().join("logs"));
+        let storages = dir.path().join("storage");
+        let logs = dir.path().join("logs");
         std::fs::create_dir(&storages).unwrap();
         std::fs::create_dir(&logs).unwrap();
         let content = zstd::decode_all(storage).unwrap();

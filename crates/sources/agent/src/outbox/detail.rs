@@ -160,7 +160,8 @@ impl Detail {
 
     /// Stores requests with unsampled spans, each together with the servers that it is meant for.
     pub async fn keep_spans(&self, requests: Vec<(SignalRequest, Servers)>) {
-        let (mut parts, mut bytes) = (Vec::new(), 0);
+        let mut parts = Vec::new();
+        let mut bytes = 0;
         for (request, servers) in requests {
             bytes += request.body.len() as u64;
             parts.push(Part { servers, importance: Importance::Low, content: Content::Request(request) });
@@ -193,7 +194,8 @@ impl Detail {
     /// Removes the oldest segments while they have expired or leave no room for `new_bytes`. The caller must
     /// hold `writing`.
     async fn trim(&self, new_bytes: u64) -> Result<()> {
-        let (now_ns, retention_ns) = (self.clock.confirmed_ns(), self.config.retention.ns());
+        let now_ns = self.clock.confirmed_ns();
+        let retention_ns = self.config.retention.ns();
         // Only closed segments can be removed. On a quiet agent the newest segment never fills up, so it is
         // closed once its first record is older than a fraction of the retention.
         let closes_before_ns = now_ns.saturating_sub(retention_ns / SEGMENTS_MIN as i64);
@@ -234,7 +236,8 @@ impl Detail {
         let mut portion =
             Portion { record: Record::default(), lines: 0, spans: 0, next: from, is_last: false };
         let mut reader = self.wal.reader(from);
-        let (mut checked_segment, mut bytes) = (None, 0);
+        let mut checked_segment = None;
+        let mut bytes = 0;
         while bytes < PORTION_BYTES {
             let at = reader.position().segment;
             if checked_segment != Some(at) {

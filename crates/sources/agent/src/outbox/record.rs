@@ -182,7 +182,8 @@ impl Record {
         }
         let content = zstd::bulk::decompress(rest, size as usize);
         let content = Bytes::from(content.map_err(|error| corrupt("content").with_source(error))?);
-        let (mut rest, mut parts) = (&content[..], Vec::new());
+        let mut rest = &content[..];
+        let mut parts = Vec::new();
         while !rest.is_empty() {
             parts.push(part(&content, &mut rest)?);
         }

@@ -125,7 +125,9 @@ fn level_of_field(name: &[u8], value: &[u8]) -> Option<Level> {
 /// The highest level in a field such as `level=error`, or else the first word that is a level.
 fn level_of_text(text: &[u8]) -> Option<Level> {
     let text = &*colours::remove(text);
-    let (mut of_fields, mut first, mut previous) = (None, None, &text[..0]);
+    let mut of_fields = None;
+    let mut first = None;
+    let mut previous = &text[..0];
     for (_, word) in words(text) {
         if is_level_name(previous) {
             of_fields = of_fields.max(level_of_field(previous, word));
@@ -168,7 +170,9 @@ fn in_request(request: &SignalRequest, found: &mut TraceSink<'_>) -> Result<(), 
 /// Reports the trace ids of an OTLP log record if it is an error, by the same rules as for a log line.
 fn in_log_record(record: &[u8], found: &mut TraceSink<'_>) -> Result<(), WireError> {
     let owned = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
-    let (mut fields, mut pairs, mut text) = (FieldReader::new(record, "LogRecord"), Vec::new(), &record[..0]);
+    let mut fields = FieldReader::new(record, "LogRecord");
+    let mut pairs = Vec::new();
+    let mut text = &record[..0];
     // The fields of `LogRecord` are 2 `severity_number`, 3 `severity_text`, 5 `body`, 6 `attributes` and 9
     // `trace_id`.
     while let Some(field) = fields.next_field()? {

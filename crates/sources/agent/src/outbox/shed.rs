@@ -45,7 +45,8 @@ impl SegmentRanks {
                 if self.0.get(&segment).is_some_and(|lowest| *lowest > rank) {
                     continue;
                 }
-                let (mut lowest, are_saved) = (RANKS, segment < saved_segment);
+                let mut lowest = RANKS;
+                let are_saved = segment < saved_segment;
                 let has_changed = queue.rewrite_segment(segment, |payload| {
                     without_rank(&payload, rank, are_saved, &mut lowest, &mut removed).unwrap_or(payload)
                 })?;

@@ -136,8 +136,8 @@ async fn a_full_outbox_drops_the_oldest_of_the_least_important_lines() {
 
 #[tokio::test]
 async fn the_outbox_of_earlier_versions_is_taken_over() {
-    let (golden, directory) =
-        (Path::new(env!("CARGO_MANIFEST_DIR")).join("src/outbox/golden"), tempfile::tempdir().unwrap());
+    let golden = Path::new(env!("CARGO_MANIFEST_DIR")).join("src/outbox/golden");
+    let directory = tempfile::tempdir().unwrap();
     std::fs::create_dir(directory.path().join("wal")).unwrap();
     for file in ["wal/00000000000000000001.wal", "positions.json", "delivered.json"] {
         std::fs::copy(golden.join(file), directory.path().join(file)).unwrap();
@@ -161,7 +161,8 @@ async fn a_full_disk_is_freed_when_all_servers_have_everything() {
         count += 1;
     }
     // Without its directory, the WAL cannot begin the segment that the next record needs.
-    let (log, away) = (directory.path().join("wal"), directory.path().join("away"));
+    let log = directory.path().join("wal");
+    let away = directory.path().join("away");
     std::fs::rename(&log, &away).unwrap();
     let (is_stored, ()) = tokio::join!(intake.store(delivery(count..count + 1, "x")), async {
         tokio::time::sleep(Duration::from_millis(200)).await;
@@ -186,7 +187,9 @@ async fn a_delivery_that_is_larger_than_a_record_arrives_in_order() {
     let request = SignalRequest { protocol: Protocol::OtlpTraces, tenant: None, body };
     let large = Delivery { requests: vec![(request, None); 3], ..delivery(0..40, &text) };
     assert!(intake.store(large).await);
-    let (mut reader, mut lines, mut requests) = (outbox.reader("a"), Vec::new(), 0);
+    let mut reader = outbox.reader("a");
+    let mut lines = Vec::new();
+    let mut requests = 0;
     while let Some(record) = reader.next_record().unwrap() {
         assert!(record.content_bytes() <= 2 * RECORD_BYTES_MAX as u64);
         for part in record.parts {
@@ -214,7 +217,8 @@ async fn dropped_metrics_are_counted() {
         let request = SignalRequest { protocol: Protocol::RemoteWrite, tenant: None, body: noise().into() };
         assert!(intake.store(Delivery::of_requests(vec![request])).await);
     }
-    let (mut reader, mut left) = (outbox.reader("absent"), 0);
+    let mut reader = outbox.reader("absent");
+    let mut left = 0;
     while let Some(record) = reader.next_record().unwrap() {
         left += record.parts.len();
     }

@@ -62,7 +62,8 @@ impl Destination {
     /// Returns the strongest reason to treat this destination of `client` as the `stored` one; `None` if
     /// there is no reason.
     fn likeness(&self, client: &ClientConfig, stored: &Self) -> Option<Likeness> {
-        let (has_name, has_tenant) = (self.name == stored.name, self.tenant == stored.tenant);
+        let has_name = self.name == stored.name;
+        let has_tenant = self.tenant == stored.tenant;
         let has_target = has_tenant && self.address == stored.address;
         let has_account = has_target && self.account_hash == stored.account_hash;
         // A client translated from another agent's file may be named after its index, so its name is weaker
@@ -220,7 +221,8 @@ impl Destinations {
     }
 
     fn unused_id(&self, name: &str) -> String {
-        let (mut id, mut number) = (name.to_owned(), 1);
+        let mut id = name.to_owned();
+        let mut number = 1;
         while self.list.iter().any(|stored| stored.id == id || stored.aliases.contains(&id)) {
             number += 1;
             id = format!("{name} ({number})");
@@ -258,7 +260,8 @@ fn signals_of(client: &ClientConfig) -> impl Iterator<Item = Signal> {
 
 /// Hashes the settings by which a server or a proxy can choose the tenant.
 fn account_hash(client: &ClientConfig) -> u16 {
-    let (user, authorization) = (&client.basic_auth, &client.authorization);
+    let user = &client.basic_auth;
+    let authorization = &client.authorization;
     let account = serde_json::json!([
         (&user.username, &user.username_file, user.password.reveal(), &user.password_file),
         (authorization.credentials.reveal(), &authorization.credentials_file),

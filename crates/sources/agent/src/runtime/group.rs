@@ -42,7 +42,9 @@ impl Agent {
         self.facts.sources.remove_job(NAME);
         let Some(membership) = new else { return self.group.set(GroupView::Alone) };
         self.group.set(membership.first_view());
-        let (group, sources, name) = (self.group.clone(), self.facts.sources.clone(), config.name.clone());
+        let group = self.group.clone();
+        let sources = self.facts.sources.clone();
+        let name = config.name.clone();
         let report = move |error: Option<&Error>| {
             let error = error.map(Error::to_string);
             sources.update(NAME, &name, |source| {

@@ -245,7 +245,8 @@ impl Agent {
         if graph.is_empty() {
             return;
         }
-        let (clock, (stop, stopped)) = (self.options.clock.clone(), Stop::new());
+        let clock = self.options.clock.clone();
+        let (stop, stopped) = Stop::new();
         graph.restore(&self.outbox, &self.intake, clock.now_ns()).await;
         let task = base::task::spawn(
             "agent_graph",

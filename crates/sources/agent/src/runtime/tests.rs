@@ -68,7 +68,8 @@ async fn a_reload_changes_only_what_differs() {
 #[tokio::test(flavor = "multi_thread")]
 async fn positions_of_promtail_are_taken_over_and_kept_up_to_date() {
     let dir = tempfile::tempdir().unwrap();
-    let (log, positions) = (dir.path().join("a.log"), dir.path().join("positions.yaml"));
+    let log = dir.path().join("a.log");
+    let positions = dir.path().join("positions.yaml");
     std::fs::write(&log, "old\nnew\n").unwrap();
     std::fs::write(&positions, format!("positions:\n  {}: \"4\"\n  cursor-journal: x\n", log.display()))
         .unwrap();
@@ -162,7 +163,8 @@ async fn server() -> (String, Arc<Mutex<BTreeMap<String, usize>>>) {
 #[tokio::test(flavor = "multi_thread")]
 async fn data_of_one_pipeline_never_reach_the_server_of_another() {
     let dir = tempfile::tempdir().unwrap();
-    let ((first, of_first), (second, of_second)) = (server().await, server().await);
+    let (first, of_first) = server().await;
+    let (second, of_second) = server().await;
     for name in ["a", "b"] {
         std::fs::write(dir.path().join(name), "1\n2\n").unwrap();
     }

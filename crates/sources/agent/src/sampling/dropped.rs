@@ -83,8 +83,9 @@ impl DroppedSpans {
     /// Takes out the spans of referenced and kept traces. Then discards requests whose wait is over, and the
     /// oldest requests beyond the memory limit.
     pub fn take_referenced(&mut self, references: &TraceReferences, now_ns: i64) -> ReferencedSpans {
-        let (mut found, mut bytes, version) =
-            (ReferencedSpans::default(), 0, references.version() + self.kept.version());
+        let mut found = ReferencedSpans::default();
+        let mut bytes = 0;
+        let version = references.version() + self.kept.version();
         for held in self.requests.iter_mut().filter(|held| held.version != version) {
             held.version = version;
             let mut keys = references.take_referenced(&mut held.keys);

@@ -106,7 +106,8 @@ impl TraceQueue {
         let mut kept = Vec::new();
         for WaitingRequest { request, .. } in due {
             // Decoding cannot fail, because these spans were decoded when they were queued.
-            let (mut verdicts, mut held) = (Vec::new(), Vec::new());
+            let mut verdicts = Vec::new();
+            let mut held = Vec::new();
             let body = rewrite(&request.body, &mut |span| {
                 let verdict = self.choice.verdict(request.tenant.as_ref(), span.trace_id, now_ns);
                 verdicts.push(verdict);
@@ -209,7 +210,8 @@ mod tests {
         let mut scope = Vec::new();
         put_bytes(&mut scope, 1, b"\x0a\x03lib");
         for (id, duration_ns, code) in spans {
-            let (mut span, mut status) = (Vec::new(), Vec::new());
+            let mut span = Vec::new();
+            let mut status = Vec::new();
             put_bytes(&mut span, 1, &[*id; 16]);
             span.push(7 << 3 | 1);
             span.extend(1000u64.to_le_bytes());
@@ -219,7 +221,8 @@ mod tests {
             put_bytes(&mut span, 15, &status);
             put_bytes(&mut scope, 2, &span);
         }
-        let (mut resource, mut body) = (Vec::new(), Vec::new());
+        let mut resource = Vec::new();
+        let mut body = Vec::new();
         put_bytes(&mut resource, 1, b"\x10\x01");
         put_bytes(&mut resource, 2, &scope);
         put_bytes(&mut body, 1, &resource);

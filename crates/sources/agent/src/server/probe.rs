@@ -69,7 +69,8 @@ mod tests {
 
     #[tokio::test(flavor = "multi_thread")]
     async fn probes_are_served_only_when_turned_on() {
-        let (dir, listener) = (tempfile::tempdir().unwrap(), TcpListener::bind("127.0.0.1:0").await.unwrap());
+        let dir = tempfile::tempdir().unwrap();
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap();
         let config = |serve: bool| {
             let probes =
@@ -86,7 +87,8 @@ mod tests {
             predicate_compiler: crate::stage::reject_filters,
         };
         let agent = Agent::start(config(false), options).await.unwrap();
-        let (served, reload) = (agent.clone(), tokio::sync::mpsc::channel(1).0);
+        let served = agent.clone();
+        let reload = tokio::sync::mpsc::channel(1).0;
         tokio::spawn(async move {
             crate::server::serve(listener, &Default::default(), served, reload, std::future::pending()).await;
         });

@@ -107,7 +107,8 @@ async fn run(config: &CommandConfig, job: Arc<Job>, mut stop: Stop) {
         match child {
             Ok(mut child) => {
                 let labels = |stream| labels_of(&config.labels, &[("stream", stream)]);
-                let (output, errors) = (child.stdout.take(), child.stderr.take());
+                let output = child.stdout.take();
+                let errors = child.stderr.take();
                 tokio::join!(
                     read_optional(output, 1, program, labels("stdout"), &job, stop.clone()),
                     read_optional(errors, 2, program, labels("stderr"), &job, stop.clone()),
@@ -194,7 +195,8 @@ async fn read(
             break;
         }
         job.learn(source, &labels, &texts.iter().map(String::as_str).collect::<Vec<_>>());
-        let (now_ns, mut entries) = (job.clock.now_ns(), Vec::with_capacity(texts.len()));
+        let now_ns = job.clock.now_ns();
+        let mut entries = Vec::with_capacity(texts.len());
         for text in texts {
             last_ns = now_ns.max(last_ns + 1);
             entries.push(Entry { source, ..Entry::new(last_ns, text, &labels) });

@@ -56,7 +56,8 @@ impl ContainerSampler {
                 "container_metrics.cgroup_root is {root:?}; write the path of a cgroup, such as / or /kubepods"
             )));
         }
-        let (mut labels, node) = (LabelsBuilder::default(), hostname());
+        let mut labels = LabelsBuilder::default();
+        let node = hostname();
         labels
             .set("job", "kubelet")
             .set("metrics_path", "/metrics/cadvisor")
@@ -94,7 +95,8 @@ impl ContainerSampler {
                 format!("{} has no cgroups; mount them, or change root_path or sys_path", folder.display());
             return Round { problem: Some(text), ..round };
         };
-        let (cgroups, pods) = (hierarchy.cgroups(&self.cgroup_root), known.map(PodIndex::new));
+        let cgroups = hierarchy.cgroups(&self.cgroup_root);
+        let pods = known.map(PodIndex::new);
         let disks = usage::disk_names(&self.paths);
         self.networks.forget_ended();
         self.docker.forget_others(&cgroups);
@@ -181,8 +183,8 @@ pub(super) fn plans(config: &AgentConfig) -> Result<Vec<SourcePlan>> {
     let sections = config.container_sections();
     let plans = sections.enumerate().map(|(at, own)| {
         check(own)?;
-        let (name, source) =
-            (numbered_name("container metrics", at), Box::new(ContainerMetrics(own.clone())));
+        let name = numbered_name("container metrics", at);
+        let source = Box::new(ContainerMetrics(own.clone()));
         Ok(SourcePlan::new(&name, Emits::Series, own.send_to.clone(), source).depending_on(own.clone()))
     });
     plans.collect()
@@ -214,7 +216,8 @@ async fn sample_until_stopped(
     let mut writer = SeriesWriter::new(output.clone(), "cgroups");
     let interval = config.interval.duration().max(Duration::from_secs(1));
     while !stop.is_set() {
-        let (start, now_seconds) = (Instant::now(), output.clock.now_ns() as f64 / 1e9);
+        let start = Instant::now();
+        let now_seconds = output.clock.now_ns() as f64 / 1e9;
         let known = pods.as_ref().map(ObjectWatcher::all);
         let sampling =
             base::task::run_blocking(move || (sampler.sample(known.as_deref(), now_seconds), sampler));

@@ -126,8 +126,8 @@ impl Source for DockerSource {
             let mut idle: HashMap<_, _> =
                 stored.filter_map(|(id, text)| Some((id, Cursor::parse(&text)?))).collect();
             let mut active: HashMap<String, watch::Sender<Option<StreamLabels>>> = HashMap::new();
-            let (mut readers, mut cleanup) =
-                (base::task::Group::new(), tokio::time::interval(CLEANUP_INTERVAL));
+            let mut readers = base::task::Group::new();
+            let mut cleanup = tokio::time::interval(CLEANUP_INTERVAL);
             while !stop.is_set() {
                 let mut wanted = match self.folders.clone() {
                     Some((targets, _)) => base::task::run_blocking(move || targets.find_in_daemon()).await,
@@ -155,7 +155,8 @@ impl Source for DockerSource {
                     // The input id is stable across restarts, so that held lines are joined only with lines
                     // of the same container.
                     let input = model::stream::fingerprint(id.as_bytes());
-                    let (daemon, job) = (self.daemon.clone(), job.clone());
+                    let daemon = self.daemon.clone();
+                    let job = job.clone();
                     let writes_json = self.folders.is_some();
                     let reader = Reader { daemon, job, id, input, labels, target, cursor, writes_json };
                     readers.spawn_job("docker_reader", reader.run(stop.clone()));

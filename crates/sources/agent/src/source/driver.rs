@@ -49,7 +49,8 @@ impl PreparedSource {
     pub fn new(mut plan: SourcePlan, context: &JobContext, stages: &StageContext) -> Result<Self> {
         let job = plan.new_job(context, stages)?;
         plan.source.prepare(&job)?;
-        let (context, stages) = (context.clone(), stages.clone());
+        let context = context.clone();
+        let stages = stages.clone();
         Ok(Self {
             driver: Arc::new(Driver { plan, context, stages, has_ended: AtomicBool::new(false) }),
             job,
@@ -57,10 +58,14 @@ impl PreparedSource {
     }
 
     pub fn start(self) -> RunningSource {
-        let (Self { driver, job }, (stopping, stop)) = (self, Stop::new());
-        let (own, mut job) = (driver.clone(), Some(job));
+        let Self { driver, job } = self;
+        let (stopping, stop) = Stop::new();
+        let own = driver.clone();
+        let mut job = Some(job);
         let mut run = move || {
-            let (own, job, stop) = (own.clone(), job.take(), stop.clone());
+            let own = own.clone();
+            let job = job.take();
+            let stop = stop.clone();
             async move {
                 own.run(job, stop).await;
                 own.has_ended.store(true, Ordering::Release);
@@ -193,7 +198,8 @@ mod tests {
 
     #[tokio::test(flavor = "multi_thread")]
     async fn a_source_starts_again_after_a_panic_and_after_an_error() {
-        let (dir, starts) = (tempfile::tempdir().unwrap(), Arc::new(AtomicUsize::new(0)));
+        let dir = tempfile::tempdir().unwrap();
+        let starts = Arc::new(AtomicUsize::new(0));
         let plan = SourcePlan::new("test", Emits::Lines, None, Box::new(Unreliable(starts.clone())));
         let context = JobContext::for_test(dir.path());
         let running = PreparedSource::new(plan, &context, &StageContext::default()).unwrap().start();

@@ -207,7 +207,8 @@ mod tests {
 
     #[test]
     fn events_have_the_fields_of_alloy() {
-        let (config, labels) = (KubernetesEventsConfig::default(), MessageLabels::new(&[]).unwrap());
+        let config = KubernetesEventsConfig::default();
+        let labels = MessageLabels::new(&[]).unwrap();
         let mut entry = entry(&event(7, "Image \"a\" present"), &config, &labels, 0).unwrap();
         assert_eq!((entry.labels.get("namespace"), entry.ts_ns), (Some("web"), 1_714_557_600_000_000_000));
         let expected = "name=shop-1 kind=Pod eventRV=7 sourcecomponent=kubelet sourcehost=n1 reason=Pulled type=Normal count=2 \
@@ -239,8 +240,8 @@ mod tests {
         let config = KubernetesEventsConfig { api_server, ..KubernetesEventsConfig::default() };
         for _ in 0..2 {
             let (stopping, stop) = Stop::new();
-            let (source, own) =
-                (Events { config: config.clone(), labels: MessageLabels::new(&[]).unwrap() }, job.clone());
+            let source = Events { config: config.clone(), labels: MessageLabels::new(&[]).unwrap() };
+            let own = job.clone();
             let run = tokio::spawn(async move { source.run(own, stop).await.unwrap() });
             while !job.positions(NAME).contains_key(NAME) {
                 tokio::time::sleep(Duration::from_millis(10)).await;

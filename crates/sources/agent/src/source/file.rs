@@ -569,7 +569,9 @@ impl FileFollower {
             Some(_) => 0,
             None => u64::MAX,
         };
-        let (path, changed, is_new) = (path.to_owned(), Instant::now(), reader.offset() == 0);
+        let path = path.to_owned();
+        let changed = Instant::now();
+        let is_new = reader.offset() == 0;
         OpenFile {
             target: links::target_of(&path, id),
             path,

@@ -33,7 +33,9 @@ pub(super) fn source(job: &LogSourceConfig, agent: &AgentConfig) -> Result<JobSo
 impl Source for Files {
     fn run(&self, job: Arc<Job>, stop: Stop) -> BoxFuture<'_, Result<()>> {
         Box::pin(async move {
-            let (config, times, runtime) = (self.config.clone(), self.times, Handle::current());
+            let config = self.config.clone();
+            let times = self.times;
+            let runtime = Handle::current();
             let follow = move || {
                 FileFollower::new(&config, times, job).map(|follower| runtime.block_on(follower.run(stop)))
             };

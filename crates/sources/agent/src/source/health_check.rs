@@ -58,7 +58,8 @@ impl Source for HealthCheck {
         Box::pin(async move {
             let clock = job.clock.clone();
             let now = move || Timestamp::from_nanosecond(clock.now_ns().into()).unwrap_or_default();
-            let (check, started) = (self.clone(), now());
+            let check = self.clone();
+            let started = now();
             let router = Router::new()
                 .fallback(move |uri: Uri| std::future::ready(check.answer(uri.path(), started, now())));
             serve_with_tls(

@@ -143,10 +143,12 @@ impl Host {
         samples.add("up", &[], f64::from(self.problem().is_none()));
         let reports = self.collectors.iter().any(|(name, _)| *name == EXPORTER);
         for (name, collect) in &self.collectors {
-            let (start, before) = (Instant::now(), samples.0.len());
+            let start = Instant::now();
+            let before = samples.0.len();
             collect(&mut samples, self);
             if reports {
-                let (labels, has_data) = ([("collector", *name)], samples.0.len() > before);
+                let labels = [("collector", *name)];
+                let has_data = samples.0.len() > before;
                 samples.add("node_scrape_collector_duration_seconds", &labels, start.elapsed().as_secs_f64());
                 samples.add("node_scrape_collector_success", &labels, f64::from(has_data));
             }
@@ -182,7 +184,8 @@ pub(super) fn plans(config: &AgentConfig) -> Result<Vec<SourcePlan>> {
         std::iter::once(&config.host_metrics).chain(&config.host_metrics_jobs).filter(|own| own.enabled);
     let plans = sections.enumerate().map(|(at, own)| {
         check(own)?;
-        let (name, source) = (numbered_name("host metrics", at), Box::new(HostMetrics(own.clone())));
+        let name = numbered_name("host metrics", at);
+        let source = Box::new(HostMetrics(own.clone()));
         Ok(SourcePlan::new(&name, Emits::Series, own.send_to.clone(), source).depending_on(own.clone()))
     });
     plans.collect()
@@ -209,7 +212,8 @@ async fn sample_until_stopped(
     let host = Arc::new(host);
     while !stop.is_set() {
         // Some files and file systems can block.
-        let (start, sampled) = (Instant::now(), host.clone());
+        let start = Instant::now();
+        let sampled = host.clone();
         let samples = base::task::run_blocking(move || sampled.sample()).await;
         writer.write(vec![SampleGroup { labels: labels.clone(), samples }], host.problem()).await;
         stop.sleep(interval.saturating_sub(start.elapsed())).await;

@@ -228,7 +228,8 @@ impl Job {
     pub fn positions(&self, kind: &str) -> BTreeMap<String, String> {
         let own = self.name.replace(SEPARATOR, "_");
         let all = self.context.outbox.positions(&format!("{kind}{SEPARATOR}"));
-        let (mut found, mut left) = (BTreeMap::new(), BTreeMap::new());
+        let mut found = BTreeMap::new();
+        let mut left = BTreeMap::new();
         for (key, position) in all {
             let mut parts = key.splitn(3, SEPARATOR).skip(1);
             let (Some(job), Some(id)) = (parts.next(), parts.next()) else { continue };

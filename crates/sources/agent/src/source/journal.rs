@@ -69,7 +69,8 @@ impl Source for Journal {
             let mut child = child.map_err(diagnosis::start_error)?;
             job.note_start(NAME);
             job.note_time_format(NAME, "time of the journal");
-            let (errors, stopped) = (child.stderr.take(), stop.clone());
+            let errors = child.stderr.take();
+            let stopped = stop.clone();
             let is_retry = self.has_started.swap(true, Ordering::Relaxed);
             let reading = async {
                 let result = read(&mut child, self, &job, &mut stop).await;
@@ -211,7 +212,9 @@ async fn read(child: &mut Child, journal: &Journal, job: &Job, stop: &mut Stop) 
         if texts.is_empty() {
             return Ok(());
         }
-        let (read_lines, mut entries, mut cursor) = (texts.len(), Vec::with_capacity(texts.len()), None);
+        let read_lines = texts.len();
+        let mut entries = Vec::with_capacity(texts.len());
+        let mut cursor = None;
         for text in texts {
             match serde_json::from_str::<Map<String, Value>>(&text) {
                 Ok(fields) => {
@@ -288,8 +291,8 @@ mod tests {
     #[tokio::test(flavor = "multi_thread")]
     async fn a_recent_cursor_of_promtail_is_taken_over() {
         let dir = tempfile::tempdir().unwrap();
-        let (mut context, file) =
-            (JobContext::for_test(&dir.path().join("outbox")), dir.path().join("positions.yaml"));
+        let mut context = JobContext::for_test(&dir.path().join("outbox"));
+        let file = dir.path().join("positions.yaml");
         let recent = format!("s=a1;i=2f;b=c3;m=4d;t={:x};x=5e", context.clock.now_ns() / 1000);
         std::fs::write(&file, format!("positions:\n  cursor-old: s=a1;t=1\n  cursor-recent: {recent}\n"))
             .unwrap();

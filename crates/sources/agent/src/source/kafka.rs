@@ -71,10 +71,12 @@ impl Handler for TopicLines {
         delivery: &'a Delivery<'_>,
     ) -> BoxFuture<'a, std::result::Result<PushOutcome, PushError>> {
         Box::pin(async move {
-            let (partition, now_ns) = (delivery.partition.to_string(), self.job.clock.now_ns());
+            let partition = delivery.partition.to_string();
+            let now_ns = self.job.clock.now_ns();
             let mut entries = Vec::with_capacity(delivery.records.len());
             for (at, record) in (0..).zip(delivery.records) {
-                let (key, offset) = (String::from_utf8_lossy(&record.key), record.offset.to_string());
+                let key = String::from_utf8_lossy(&record.key);
+                let offset = record.offset.to_string();
                 let facts = [
                     ("__meta_kafka_topic", delivery.topic),
                     ("__meta_kafka_partition", &partition),

@@ -157,8 +157,9 @@ impl Source for ClusterState {
 
     fn prepare(&mut self, job: &Job) -> Result<()> {
         let SampleOutput { intake, graph_input, sources, clock, .. } = job.sample_output();
-        let (settings, group, scraper) =
-            (self.settings.clone(), job.group().clone(), super::scrape::scraper(job, false)?);
+        let settings = self.settings.clone();
+        let group = job.group().clone();
+        let scraper = super::scrape::scraper(job, false)?;
         self.prepared = Some(StateSource { settings, group, scraper, intake, graph_input, sources, clock });
         Ok(())
     }
@@ -217,7 +218,9 @@ impl StateSource {
         };
         // `shown` names the exporter in the status, and is `None` while series are generated instead. `due`
         // is the time of the next generated round.
-        let (mut watched, mut shown, mut due) = (Vec::<KindState>::new(), None, Instant::now());
+        let mut watched = Vec::<KindState>::new();
+        let mut shown = None;
+        let mut due = Instant::now();
         loop {
             let are_made = !watched.is_empty();
             let origin =
@@ -262,7 +265,8 @@ impl StateSource {
     /// Starts watching the selected kinds. They are listed one after the other, so that only one page of
     /// objects is in memory at a time.
     async fn watch(&self, api: &KubernetesApi) -> Vec<KindState> {
-        let (config, mut watched) = (&self.settings.config, Vec::new());
+        let config = &self.settings.config;
+        let mut watched = Vec::new();
         let has_defaults = config.resources.is_empty() || config.resources.iter().any(|name| name == ALL);
         for kind in kinds() {
             let is_in = |kinds: &[Kind]| kinds.iter().any(|other| other.plural == kind.plural);
@@ -298,7 +302,8 @@ impl StateSource {
 
     /// Sends all series, and `up`, which is 0 while a required kind cannot be listed.
     async fn send(&self, watched: &mut [KindState]) {
-        let (labels, now_ns) = (self.labels(), self.clock.now_ns());
+        let labels = self.labels();
+        let now_ns = self.clock.now_ns();
         let round = Round { labels: &labels, ts_ms: now_ns / 1_000_000 };
         let mut is_up = true;
         for KindState { kind, is_required, objects, sent } in watched {

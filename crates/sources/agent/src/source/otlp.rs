@@ -72,8 +72,10 @@ struct OtlpReceiver {
 /// # Errors
 /// [`base::ErrorKind::Invalid`] for settings that cannot be used, which [`check`] finds; errors of the disk.
 pub async fn run(config: OtlpReceiverConfig, job: Arc<Job>, stop: Stop) -> Result<()> {
-    let (group, tls) = (group(&config)?, tls::open(&config.tls)?);
-    let (paths, headers) = (http::paths(&config)?, http::response_headers(&config)?);
+    let group = group(&config)?;
+    let tls = tls::open(&config.tls)?;
+    let paths = http::paths(&config)?;
+    let headers = http::response_headers(&config)?;
     let credentials = config.auth.as_ref().map(Credentials::new).transpose()?;
     let graph_input = GraphInput::new(job.graph(), config.send_to.as_ref())?;
     let sampler = Sampling::of_receiver(&job.name, &config.sampling);
@@ -108,7 +110,10 @@ pub async fn run(config: OtlpReceiverConfig, job: Arc<Job>, stop: Stop) -> Resul
     let host = if config.listen_address.is_empty() { &loopback } else { &config.listen_address };
     let allowed = AllowedOrigins(config.allowed_origins.clone().into());
     let servers = tcp_ports(&config).into_iter().map(|port| {
-        let (router, allowed, job, mut stop) = (router.clone(), allowed.clone(), &job, stop.clone());
+        let router = router.clone();
+        let allowed = allowed.clone();
+        let job = &job;
+        let mut stop = stop.clone();
         let tls = tls.clone();
         async move {
             serve_with_tls(&network::listen::address(host, port), tls, router, allowed, job, &mut stop).await;
@@ -218,7 +223,8 @@ impl OtlpReceiver {
         if becomes_entries(signal) && !(is_otlp && self.graph_input.has_route()) {
             return self.lines.receive(push).await;
         }
-        let (is_from_group, peer) = (push.headers.contains_key(GROUP_HEADER), push.peer);
+        let is_from_group = push.headers.contains_key(GROUP_HEADER);
+        let peer = push.peer;
         let (request, outcome) = requests::of_push(&mut push)?;
         if let Some(request) = request {
             // Reserves memory for the copies: steps and sampling decode the request again. Without them, it

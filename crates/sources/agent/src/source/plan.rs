@@ -109,10 +109,11 @@ impl SourcePlan {
     /// # Errors
     /// [`base::ErrorKind::Invalid`] if a file that the stages name has changed since the check.
     pub fn new_job(&self, context: &JobContext, stages: &StageContext) -> Result<Job> {
-        let (graph, to) = (&context.graph, self.send_to.as_ref());
+        let graph = &context.graph;
+        let to = self.send_to.as_ref();
         if let Some(job) = &self.job {
-            let (pipeline, importance) =
-                (graph.pipeline_of(job, stages)?, Importance::parse(&job.importance)?);
+            let pipeline = graph.pipeline_of(job, stages)?;
+            let importance = Importance::parse(&job.importance)?;
             return Ok(Job::new(&self.name, pipeline, importance, context)
                 .of_source(self.kind, GraphInput::default()));
         }
@@ -148,7 +149,8 @@ pub fn all(config: &AgentConfig, graph: &Arc<Graph>, stages: &StageContext) -> R
         plans.iter().try_for_each(|plan| plan.check_route(graph))?;
         Ok(plans)
     });
-    let (mut plans, mut reasons) = (Vec::new(), Vec::new());
+    let mut plans = Vec::new();
+    let mut reasons = Vec::new();
     for result in jobs.chain(others) {
         match result {
             Ok(more) => plans.extend(more),

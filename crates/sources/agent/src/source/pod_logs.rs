@@ -143,12 +143,14 @@ impl<'a> Follower<'a> {
     fn new(pods: Arc<PodLogs>, config: &'a LogSourceConfig, labels: &'a MessageLabels, job: &'a Job) -> Self {
         let (sender, events) = mpsc::unbounded_channel();
         let room = Arc::new(Semaphore::new(WAITING_BYTES_MAX));
-        let (logs, readers) = (HashMap::new(), base::task::Group::new());
+        let logs = HashMap::new();
+        let readers = base::task::Group::new();
         Self { pods, config, labels, job, logs, readers, sender, events, room }
     }
 
     async fn run(mut self, stop: &mut Stop) {
-        let (mut stored, mut changes) = (self.job.positions(KIND), self.pods.changes());
+        let mut stored = self.job.positions(KIND);
+        let mut changes = self.pods.changes();
         let is_first_start = stored.is_empty();
         let mut start = if self.config.start_at_end && is_first_start {
             Position::at(self.job.clock.now_ns())
@@ -233,7 +235,9 @@ impl<'a> Follower<'a> {
         self.job.note_start(&name);
         self.job.note_time_format(&name, &crate::stage::decisions::RUNTIME_TIME);
         let (sender, container) = watch::channel(container);
-        let (pods, events, room) = (self.pods.clone(), self.sender.clone(), self.room.clone());
+        let pods = self.pods.clone();
+        let events = self.sender.clone();
+        let room = self.room.clone();
         let reader = Reader { pods, source, container, position, events, room, restarts: None };
         let log = Log {
             id,

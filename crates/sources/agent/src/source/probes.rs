@@ -180,9 +180,13 @@ async fn run(config: &ProbesConfig, prober: Arc<Prober>, output: SampleOutput, m
         while tasks.try_join_next().is_some() {}
         let count = wanted.len() as f64;
         for (at, target) in wanted.into_values().enumerate() {
-            let (prober, output, own) = (prober.clone(), output.clone(), target.clone());
+            let prober = prober.clone();
+            let output = output.clone();
+            let own = target.clone();
             let task = tasks.spawn_restarting("probe_target", move || {
-                let (prober, output, target) = (prober.clone(), output.clone(), own.clone());
+                let prober = prober.clone();
+                let output = output.clone();
+                let target = own.clone();
                 async move {
                     tokio::time::sleep(interval.min(SPREAD_MAX).mul_f64(at as f64 / count)).await;
                     let name = format!("{} {}", target.module, masked::urls(&target.address));

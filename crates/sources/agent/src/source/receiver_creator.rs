@@ -38,14 +38,16 @@ fn plans(name: &str, instance: &Instance) -> Result<Vec<SourcePlan>> {
 impl Source for ReceiverCreator {
     fn run(&self, job: Arc<Job>, mut stop: Stop) -> BoxFuture<'_, Result<()>> {
         Box::pin(async move {
-            let (mut watch, mut running, output) =
-                (self.0.watch()?, Running::new(), JobOutput::new(job.clone()));
+            let mut watch = self.0.watch()?;
+            let mut running = Running::new();
+            let output = JobOutput::new(job.clone());
             loop {
                 tokio::select! {
                     () = watch.changed() => {}
                     () = stop.wait() => break,
                 }
-                let (is_complete, objects) = (watch.is_complete(), watch.objects());
+                let is_complete = watch.is_complete();
+                let objects = watch.objects();
                 job.note_start(&job.name);
                 watch
                     .error()

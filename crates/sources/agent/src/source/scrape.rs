@@ -40,8 +40,8 @@ pub(super) fn plans(config: &AgentConfig) -> Result<Vec<SourcePlan>> {
     }
     let mut groups: Vec<(Option<&SendTo>, bool, Vec<ScrapeConfig>)> = Vec::new();
     for job in &config.scrape_configs {
-        let (to, is_divided) =
-            (config.send_to.get(&job.job_name), config.divided_jobs.contains(&job.job_name));
+        let to = config.send_to.get(&job.job_name);
+        let is_divided = config.divided_jobs.contains(&job.job_name);
         match groups.iter_mut().find(|group| (group.0, group.1) == (to, is_divided)) {
             Some((_, _, jobs)) => jobs.push(job.clone()),
             None => groups.push((to, is_divided, vec![job.clone()])),
@@ -60,7 +60,8 @@ impl Source for ScrapeJobs {
     fn run(&self, _: Arc<Job>, mut stop: Stop) -> BoxFuture<'_, Result<()>> {
         Box::pin(async move {
             let scraper = self.scraper.as_ref().ok_or_else(|| Error::bug("the source was not prepared"))?;
-            let (mut changes, mut applied) = (self.jobs.subscribe(), Ok(()));
+            let mut changes = self.jobs.subscribe();
+            let mut applied = Ok(());
             while applied.is_ok() && !stop.is_set() {
                 let (global, jobs) = changes.borrow_and_update().clone();
                 // This fails only if a file that the jobs name has changed since the check.

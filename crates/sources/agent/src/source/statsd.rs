@@ -152,7 +152,8 @@ impl Statsd {
 
     async fn flush(&self, job: &Job, receiver: &Receiver) -> Result<()> {
         *receiver.flushed.lock() = Instant::now();
-        let (aggregator, now_ns) = (receiver.aggregator.clone(), job.clock.now_ns());
+        let aggregator = receiver.aggregator.clone();
+        let now_ns = job.clock.now_ns();
         let snapshots = base::task::run_blocking(move || aggregator.lock().flush(now_ns)).await;
         let labels = LabelsBuilder::from(self.settings.labels.as_ref()).set("__name__", "up").build();
         store(job.sample_output(), vec![Row { labels, samples: vec![(now_ns / MS_NS, 1.0)] }], snapshots)
@@ -160,13 +161,15 @@ impl Statsd {
     }
 
     async fn report(&self, job: &Job, receiver: &Receiver) {
-        let (report, name) = (receiver.aggregator.lock().take_report(), job.name.as_str());
+        let report = receiver.aggregator.lock().take_report();
+        let name = job.name.as_str();
         job.registry().gauge(&SERIES, &[name]).set(receiver.aggregator.lock().series_count() as f64);
         if report.lines > 0 {
             job.note_lines(LINES, report.lines, report.bytes, job.clock.now_ns(), None);
         }
         for (reason, (count, metric)) in report.drops {
-            let ((label, advice), mut logged) = (reason.describe(), self.logged.lock());
+            let (label, advice) = reason.describe();
+            let mut logged = self.logged.lock();
             job.registry().counter(&DROPPED, &[name, label]).add(count as f64);
             if reason != DropReason::Mapping
                 && logged.get(&reason).is_none_or(|at| at.elapsed() > LOG_INTERVAL)

@@ -93,7 +93,8 @@ impl Source for Syslog {
     fn run(&self, job: Arc<Job>, mut stop: Stop) -> BoxFuture<'_, Result<()>> {
         Box::pin(async move {
             job.number_lines();
-            let (config, labels) = (self.config.clone(), self.labels.clone());
+            let config = self.config.clone();
+            let labels = self.labels.clone();
             let receiver = Arc::new(Receiver {
                 config,
                 labels,
@@ -191,7 +192,8 @@ impl Receiver {
 
     /// Passes messages through the stages and to the outbox.
     async fn deliver(&self, messages: Vec<String>, source: SourceId, Ends { peer, local }: Ends) {
-        let (now_ns, read_lines) = (self.job.clock.now_ns(), messages.len());
+        let now_ns = self.job.clock.now_ns();
+        let read_lines = messages.len();
         let entries: Vec<Entry> = match &self.input {
             Some(input) => {
                 let attributes = input.attributes(peer, local);

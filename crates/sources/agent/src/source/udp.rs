@@ -47,7 +47,8 @@ pub async fn watch_buffer<T>(
         tracing::debug!(address, %error, "cannot enlarge the receive buffer of a UDP port");
     }
     let dropped = job.registry().counter(&DROPPED, &[job.name.as_str(), address]);
-    let (mut drops, mut logged) = (KernelDrops::of(socket), None::<Instant>);
+    let mut drops = KernelDrops::of(socket);
+    let mut logged = None::<Instant>;
     let mut reading = std::pin::pin!(reading);
     loop {
         let result = tokio::time::timeout(CHECK_INTERVAL, &mut reading).await;

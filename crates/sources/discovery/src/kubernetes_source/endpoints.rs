@@ -134,7 +134,8 @@ impl Addresses<'_> {
             let node = if reference["kind"] == "Node" { &reference["name"] } else { node };
             self.cluster.add_node(&mut labels, &json_text(node));
         }
-        let (namespace, name) = (json_text(&reference["namespace"]), json_text(&reference["name"]));
+        let namespace = json_text(&reference["namespace"]);
+        let name = json_text(&reference["name"]);
         let pod = match reference["kind"].as_str() {
             Some("Pod") => self.cluster.get(Resource::Pods, &namespace, &name),
             _ => None,

@@ -204,11 +204,13 @@ impl Cluster {
 
     fn node(&self, node: &Value, _: &KubernetesMetadataConfig) -> Vec<Labels> {
         let mut labels = MetaLabels::new("__meta_kubernetes_");
-        let (metadata, status) = (&node["metadata"], &node["status"]);
+        let metadata = &node["metadata"];
+        let status = &node["status"];
         add_metadata(&mut labels, metadata, "node", true);
         labels.set_json("node_provider_id", &node["spec"]["providerID"]);
         for condition in items(&status["conditions"]) {
-            let (kind, state) = (json_text(&condition["type"]), json_text(&condition["status"]));
+            let kind = json_text(&condition["type"]);
+            let state = json_text(&condition["status"]);
             labels.set(&format!("node_condition_{}", kind.to_lowercase()), &state.to_lowercase());
         }
         let address_of = |kind: &str| {
@@ -230,7 +232,8 @@ impl Cluster {
     }
 
     fn service(&self, service: &Value, _: &KubernetesMetadataConfig) -> Vec<Labels> {
-        let (metadata, spec) = (&service["metadata"], &service["spec"]);
+        let metadata = &service["metadata"];
+        let spec = &service["spec"];
         let mut common = self.common(service, Role::Service);
         let kind = json_text(&spec["type"]);
         common.set("service_type", &kind);
@@ -328,7 +331,8 @@ impl Cluster {
 
     /// Adds the labels of a pod besides its namespace and metadata.
     pub fn add_pod(&self, labels: &mut MetaLabels, pod: &Value, attached: &KubernetesMetadataConfig) {
-        let (metadata, status) = (&pod["metadata"], &pod["status"]);
+        let metadata = &pod["metadata"];
+        let status = &pod["status"];
         let ready = items(&status["conditions"]).find(|condition| condition["type"] == "Ready");
         let ready =
             ready.map_or("unknown".to_owned(), |condition| json_text(&condition["status"]).to_lowercase());

@@ -74,7 +74,8 @@ pub(super) fn decompress(number: i16, bytes: Bytes, bytes_max: u64) -> Result<By
         0 => return Ok(bytes),
         1 => Encoding::Gzip,
         2 if bytes.starts_with(XERIAL) => {
-            let (mut blocks, mut all) = (Reader(bytes), Vec::new());
+            let mut blocks = Reader(bytes);
+            let mut all = Vec::new();
             blocks.skip(XERIAL.len() + 8)?;
             while !blocks.0.is_empty() {
                 all.extend(unpack(

@@ -13,7 +13,8 @@ fn record(offset: i64, text: &str) -> Record {
 fn batch(offset: i64, text: &str, change: impl Fn(&mut Vec<u8>)) -> Vec<u8> {
     let mut bytes = encode(&[record(0, text)], Compression::None).unwrap();
     change(&mut bytes);
-    let (length, sum) = ((bytes.len() - LENGTH_END) as i32, checksum(&bytes[CHECKSUM_END..]));
+    let length = (bytes.len() - LENGTH_END) as i32;
+    let sum = checksum(&bytes[CHECKSUM_END..]);
     bytes[..OFFSET_END].copy_from_slice(&offset.to_be_bytes());
     bytes[OFFSET_END..LENGTH_END].copy_from_slice(&length.to_be_bytes());
     bytes[CHECKSUM_START..CHECKSUM_END].copy_from_slice(&sum);

@@ -22,7 +22,8 @@ impl Client {
         let request = FindCoordinator(group);
         let mut calls: FuturesUnordered<_> =
             brokers.iter().take(VOTERS).map(|address| self.call(address, &request)).collect();
-        let (mut answers, mut first_error) = (Vec::new(), None);
+        let mut answers = Vec::new();
+        let mut first_error = None;
         loop {
             match timeout(CONFIRMATION_TIME, calls.next()).await {
                 Ok(Some(Ok(address))) if answers.contains(&address) => return Ok(address),

@@ -88,7 +88,9 @@ impl Client {
     /// and neither a majority of the cluster nor `CONFIRMATIONS_MAX` brokers have answered.
     async fn current_layout(&self, request: &Metadata<'_>) -> Result<Layout> {
         let mut addresses = self.known.lock().clone().into_iter();
-        let (mut calls, mut older, mut first_error) = (FuturesUnordered::new(), Vec::<Layout>::new(), None);
+        let mut calls = FuturesUnordered::new();
+        let mut older = Vec::<Layout>::new();
+        let mut first_error = None;
         while older.len() < CONFIRMATIONS_MAX {
             if let Some(address) = addresses.next() {
                 calls.push(self.layout_of(address, request));

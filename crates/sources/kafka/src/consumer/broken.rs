@@ -63,7 +63,8 @@ mod tests {
         let directory = tempfile::tempdir().unwrap();
         let id = PartitionId { topic: "../a".to_owned(), index: 3 };
         let open = || BrokenRecords::new(directory.path().to_owned(), "..");
-        let (first, later) = (open().keep(&id, 0, b"x").unwrap(), open());
+        let first = open().keep(&id, 0, b"x").unwrap();
+        let later = open();
         assert_eq!(first, directory.path().join("kafka-broken/__/___a-3-0"));
         (1..=FILES_MAX as i64).for_each(|offset| _ = later.keep(&id, offset, b"x").unwrap());
         assert!(!first.exists());

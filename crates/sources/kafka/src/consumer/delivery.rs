@@ -90,8 +90,8 @@ impl Delivery<'_> {
         }
         let mut message = Vec::with_capacity(self.records.iter().map(|record| record.value.len()).sum());
         // Producers resend records that may not have arrived. Within one OTLP request, the copies would count as separate log records.
-        let (skips_copies, mut parts) =
-            (self.signal.keeps_repeats() && format == MessageFormat::OtlpProto, HashSet::new());
+        let skips_copies = self.signal.keeps_repeats() && format == MessageFormat::OtlpProto;
+        let mut parts = HashSet::new();
         for record in self.records {
             let part = self.part(record)?;
             if !skips_copies || parts.insert(part.clone()) {
@@ -106,7 +106,8 @@ impl Delivery<'_> {
 
     /// Raw lines as logs in OTLP, whose resource has `attributes`.
     pub fn lines_as_otlp(&self, attributes: &TextMap) -> Bytes {
-        let (mut resource, mut scope) = (Vec::new(), Vec::new());
+        let mut resource = Vec::new();
+        let mut scope = Vec::new();
         for (name, value) in attributes.iter() {
             put_message(&mut resource, 1, |pair| {
                 put_bytes(pair, 1, name.as_bytes());
@@ -230,7 +231,8 @@ fn with_time(message: &[u8], path: &[u32], time_ns: i64) -> Result<Vec<u8>, Wire
         }
         return Ok(log);
     };
-    let (mut out, mut fields) = (Vec::new(), FieldReader::new(message, "logs"));
+    let mut out = Vec::new();
+    let mut fields = FieldReader::new(message, "logs");
     // All fields above the level of log records are strings or messages.
     while let Some((number, value)) = fields.next_field()? {
         match value {

@@ -55,7 +55,8 @@ impl Session<'_> {
     /// Fetches and stores records of `partitions`.
     async fn read_once(&self, address: &str, partitions: &[&Partition]) -> Result<()> {
         let Some(answer) = self.unless_ending(self.fetch(address, partitions)).await else { return Ok(()) };
-        let (mut answer, mut work) = (BTreeMap::from_iter(answer?), Vec::new());
+        let mut answer = BTreeMap::from_iter(answer?);
+        let mut work = Vec::new();
         let checked = self.discard_recreated(address, partitions, &mut answer);
         if self.unless_ending(checked).await.is_none() {
             return Ok(());
@@ -89,7 +90,8 @@ impl Session<'_> {
             return Ok(Vec::new());
         };
         offsets.sort_by_key(|(id, _)| id.topic != first_topic);
-        let (config, wait) = (&self.consumer.config, self.consumer.config.max_fetch_wait.duration());
+        let config = &self.consumer.config;
+        let wait = self.consumer.config.max_fetch_wait.duration();
         let request =
             Fetch { offsets: &offsets, wait_ms: ms(wait), bytes_max: config.max_fetch_size.0 as i32 };
         self.consumer.client.call_waiting(address, &request, wait).await

@@ -154,7 +154,8 @@ impl Partition {
     /// Returns the query that a new leader must answer before the next fetch, if one is needed.
     pub fn begin_validation(&self) -> Option<EpochQuery> {
         let mut state = self.state.lock();
-        let (Position { offset, epoch }, current) = (state.position?, state.leader.epoch);
+        let Position { offset, epoch } = state.position?;
+        let current = state.leader.epoch;
         if state.leader.address.is_none() || state.validated_epoch == Some(current) {
             return None;
         }
@@ -240,8 +241,9 @@ impl Partition {
 
     /// Recovers after the broker reported that the offset is out of range.
     pub fn move_inside(&self, session: &Session<'_>, earliest: i64, latest: i64) -> Result<()> {
-        let (offset, group, PartitionId { topic, index }) =
-            (self.offset().unwrap_or(0), &session.member.group, &self.id);
+        let offset = self.offset().unwrap_or(0);
+        let group = &session.member.group;
+        let PartitionId { topic, index } = &self.id;
         if offset < earliest {
             let records = earliest - offset;
             let rows = (records as f64 * self.state.lock().rows_per_record()).round();
@@ -274,7 +276,8 @@ impl Partition {
     pub async fn store_all(&self, session: &Session<'_>, fetched: PartitionData) -> Result<()> {
         let end = fetched.end;
         self.note_end(end);
-        let (start, has_bytes) = (self.offset(), !fetched.batches.is_empty());
+        let start = self.offset();
+        let has_bytes = !fetched.batches.is_empty();
         self.watch_transaction(session, fetched.has_open_transaction && start >= Some(fetched.end));
         let result = self.store_batches(session, Batches::new(fetched.batches, fetched.aborted)).await;
         if self.offset() >= Some(end) {
@@ -307,7 +310,8 @@ impl Partition {
     async fn store_batches(&self, session: &Session<'_>, batches: Batches) -> Result<(), SessionEnd> {
         let mut next = self.offset().unwrap_or(0);
         let mut epoch = self.position().map_or(NO_EPOCH, |position| position.epoch);
-        let (mut records, mut bytes) = (Vec::new(), 0);
+        let mut records = Vec::new();
+        let mut bytes = 0;
         let leader_epoch = self.state.lock().validated_epoch.unwrap_or(NO_EPOCH);
         for batch in batches {
             if batch.end.is_some_and(|end| end <= next) {

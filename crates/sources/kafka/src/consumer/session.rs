@@ -211,8 +211,8 @@ impl<'c> Session<'c> {
     }
 
     async fn send_heartbeats(&self) -> Result<()> {
-        let (client, interval) =
-            (self.consumer.client.clone(), self.consumer.config.heartbeat_interval.duration());
+        let client = self.consumer.client.clone();
+        let interval = self.consumer.config.heartbeat_interval.duration();
         let heartbeats = Heartbeats::start(client, self.coordinator.clone(), self.member.clone(), interval);
         let code = heartbeats.rejection().await?;
         self.consumer.is_member(code).map(|_| ())
@@ -239,8 +239,8 @@ impl<'c> Session<'c> {
         let request = OffsetCommit { member: &self.member, offsets: &offsets };
         let codes = BTreeMap::from_iter(self.consumer.client.call(&self.coordinator, &request).await?);
         for (id, (position, _)) in &offsets {
-            let (partition, code) =
-                (&self.partitions[id], codes.get(id).copied().unwrap_or(Code::UNKNOWN_TOPIC));
+            let partition = &self.partitions[id];
+            let code = codes.get(id).copied().unwrap_or(Code::UNKNOWN_TOPIC);
             match code.check(id) {
                 Ok(()) => partition.state.lock().committed = Some(*position),
                 Err(error) if code.is_about_topic() => self.pause(partition, &error),
@@ -252,7 +252,8 @@ impl<'c> Session<'c> {
 
     /// Keeps one reader for each broker that leads a partition, until the session ends or the topics change.
     async fn read_all(&self) {
-        let (mut readers, mut brokers) = (FuturesUnordered::new(), BTreeSet::new());
+        let mut readers = FuturesUnordered::new();
+        let mut brokers = BTreeSet::new();
         let mut look = Box::pin(self.find_leaders(true));
         loop {
             tokio::select! {

@@ -37,7 +37,8 @@ impl Stall {
     }
 
     pub fn note_failure(&self, cause: Failure) {
-        let (mut state, now) = (self.0.lock(), Instant::now());
+        let mut state = self.0.lock();
+        let now = Instant::now();
         // A failure begins a new stall if the previous one is over, or if the consumer has caught up after
         // its start without any failure. Otherwise it extends the current stall.
         let first =

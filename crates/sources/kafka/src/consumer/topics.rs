@@ -36,7 +36,8 @@ impl Topics {
             for name in &names {
                 check_topic(name)?;
                 if let Some(other) = all.iter().find(|other| other.names.contains(name)) {
-                    let (first, second) = (section(other.signal), section(signal));
+                    let first = section(other.signal);
+                    let second = section(signal);
                     return Err(Error::invalid(format!(
                         "the topic {name} is listed in {first} and in {second}; a topic holds one signal"
                     )));

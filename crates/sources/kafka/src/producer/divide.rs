@@ -41,7 +41,8 @@ struct Divider {
 
 /// The length-delimited fields of `message`. Above the level of rows, no other fields matter.
 fn fields(message: &[u8]) -> Result<Vec<(u32, &[u8])>, WireError> {
-    let (mut found, mut reader) = (Vec::new(), FieldReader::new(message, "request"));
+    let mut found = Vec::new();
+    let mut reader = FieldReader::new(message, "request");
     while let Some((number, value)) = reader.next_field()? {
         if let FieldValue::Bytes(bytes) = value {
             found.push((number, bytes));
@@ -72,7 +73,8 @@ impl Divider {
     /// Splits `message`, which is nested `depth` levels inside the request, into copies that each hold some
     /// of its children. `hash` is that of the enclosing stream or resource.
     fn parts(&self, message: &[u8], depth: usize, hash: u64, bytes_max: usize) -> Result<Parts, WireError> {
-        let (mut common, mut children) = (Vec::new(), fields(message)?);
+        let mut common = Vec::new();
+        let mut children = fields(message)?;
         // Below the top level, field 2 holds the children. All other fields are common to all parts.
         if depth > 0 {
             children
@@ -85,7 +87,8 @@ impl Divider {
         // every row.
         let bytes_max = bytes_max.max(2 * common.len());
         let child_bytes_max = bytes_max.saturating_sub(common.len() + FIELD_START_BYTES);
-        let (mut full, mut open) = (Parts::new(), BTreeMap::<usize, Vec<u8>>::new());
+        let mut full = Parts::new();
+        let mut open = BTreeMap::<usize, Vec<u8>>::new();
         let mut add = |partition: usize, number: u32, child: &[u8]| {
             let part = open.entry(partition).or_insert_with(|| common.clone());
             if part.len() > common.len() && part.len() + FIELD_START_BYTES + child.len() > bytes_max {
@@ -161,7 +164,8 @@ mod tests {
             }
             let shape = if is_traces { Shape::OtlpTraces } else { Shape::Otlp };
             let relative = |row: &[Vec<u8>; 3]| if is_traces { row[2][2] } else { row[0][0] };
-            let (mut found, mut places) = (Vec::new(), BTreeMap::new());
+            let mut found = Vec::new();
+            let mut places = BTreeMap::new();
             for (partition, part) in divide(&request, shape, partitions, 200).unwrap() {
                 prop_assert!(part.len() <= 200 && partition < partitions);
                 for row in rows(&part) {

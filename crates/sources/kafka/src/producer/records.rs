@@ -99,7 +99,8 @@ impl<'a> Records<'a> {
             (_, Signal::Span) => Shape::OtlpTraces,
             (_, Signal::Line | Signal::Sample) => Shape::Otlp,
         };
-        let (mut open, mut records) = (divide(request, shape, partitions, bytes_max)?, Vec::new());
+        let mut open = divide(request, shape, partitions, bytes_max)?;
+        let mut records = Vec::new();
         open.reverse();
         while let Some((partition, part)) = open.pop() {
             let text = match self.encoding {
@@ -144,7 +145,8 @@ fn push_as_json(request: &[u8]) -> Result<Vec<u8>, WireError> {
         }
         out.push(b'}');
     }
-    let (push, mut out) = (wire::loki::proto::push(request)?, br#"{"streams":"#.to_vec());
+    let push = wire::loki::proto::push(request)?;
+    let mut out = br#"{"streams":"#.to_vec();
     put_array(&mut out, push.streams(), |out, stream| {
         out.extend(br#"{"stream":"#);
         put_pairs(out, stream.labels.iter().map(|(name, value)| (name.as_bytes(), value.as_bytes())));
@@ -167,7 +169,8 @@ fn push_as_json(request: &[u8]) -> Result<Vec<u8>, WireError> {
 /// Rewrites a push of Loki from JSON to protobuf.
 fn push_as_proto(text: &[u8]) -> Result<Vec<u8>, WireError> {
     use model::{Labels, RowRef};
-    let (push, mut request) = (wire::loki::json::push(text, None)?, Vec::new());
+    let push = wire::loki::json::push(text, None)?;
+    let mut request = Vec::new();
     for stream in push.streams() {
         let labels = Labels::from_pairs(stream.labels.iter().map(|(name, value)| (&**name, &**value)));
         let text = |bytes| std::str::from_utf8(bytes).unwrap_or_default();
@@ -195,7 +198,8 @@ mod tests {
 
     #[test]
     fn records_of_each_encoding_fit_and_can_be_halved() {
-        let (labels, metadata) = (Labels::from_pairs([("job", "a\"b")]), Labels::from_pairs([("user", "7")]));
+        let labels = Labels::from_pairs([("job", "a\"b")]);
+        let metadata = Labels::from_pairs([("user", "7")]);
         let texts: Vec<String> = (0..200).map(|at| format!("<line {at:03}>")).collect();
         let row = |(ts_ns, text): (i64, &'_ String)| (ts_ns, text.clone());
         let lines: Vec<_> = (1..).zip(&texts).map(row).collect();

@@ -26,7 +26,8 @@ struct Broker {
 
 impl Broker {
     fn answer(&mut self, mut request: Reader) -> Result<Vec<u8>> {
-        let (key, mut out) = (request.i16()?, Writer::default());
+        let key = request.i16()?;
+        let mut out = Writer::default();
         out.i32(request.skip(2)?.i32()?);
         let _client = request.text()?;
         if key == ApiVersions::KEY {
@@ -85,12 +86,14 @@ async fn write_with_disconnects(bytes: usize, disconnects: u32) -> (usize, u64) 
         ..KafkaProducerConfig::default()
     };
     (config.max_message_bytes.0, config.logs.encoding) = (MESSAGE_BYTES_MAX as u64, "raw".to_owned());
-    let (labels, text) = (Labels::from_pairs([("job", "app")]), vec![b'x'; bytes]);
+    let labels = Labels::from_pairs([("job", "app")]);
+    let text = vec![b'x'; bytes];
     let rows =
         [1, bytes, 1].map(|length| RowRef { ts_ns: 1, body: &text[..length], metadata: labels.as_ref() });
     let streams = [(labels.as_ref(), Vec::from(rows))];
     let writing = async {
-        let (producer, pauses) = (Producer::new(&config).unwrap(), Backoff::new(THROTTLE, THROTTLE));
+        let producer = Producer::new(&config).unwrap();
+        let pauses = Backoff::new(THROTTLE, THROTTLE);
         producer.write(Outgoing::Lines(&streams), &[], pauses, &|_| {}).await.unwrap()
     };
     let serving = async {
@@ -131,7 +134,8 @@ async fn writes_follow_the_compression_size_and_throttle_of_the_broker() {
         })
         .collect();
     let writing = async {
-        let (producer, pauses) = (Producer::new(&config).unwrap(), Backoff::new(THROTTLE, THROTTLE));
+        let producer = Producer::new(&config).unwrap();
+        let pauses = Backoff::new(THROTTLE, THROTTLE);
         producer.write(Outgoing::Lines(&streams), &[], pauses, &|error| panic!("{error}")).await.unwrap();
     };
     tokio::join!(writing, broker.serve(listener));

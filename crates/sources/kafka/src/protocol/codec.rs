@@ -176,7 +176,8 @@ impl Reader {
 
     pub fn skip_tagged_fields(&mut self) -> Result<()> {
         for _ in 0..self.unsigned_varint()? {
-            let (_tag, length) = (self.unsigned_varint()?, self.unsigned_varint()?);
+            let _tag = self.unsigned_varint()?;
+            let length = self.unsigned_varint()?;
             self.skip(usize::try_from(length).map_err(|_| damaged())?)?;
         }
         Ok(())

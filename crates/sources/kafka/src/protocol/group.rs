@@ -41,7 +41,8 @@ impl Request for FindCoordinator<'_> {
 
     fn read(_: i16, answer: &mut Reader) -> Result<String> {
         answer.skip(4)?.code()?.check(Self::NAME)?;
-        let (_message, _broker) = (answer.text()?, answer.i32()?);
+        let _message = answer.text()?;
+        let _broker = answer.i32()?;
         address(answer)
     }
 }
@@ -89,11 +90,16 @@ impl Request for JoinGroup<'_> {
     }
 
     fn read(_: i16, answer: &mut Reader) -> Result<Generation> {
-        let (code, generation, assignor) = (answer.skip(4)?.code()?, answer.i32()?, answer.text()?);
-        let (_leader, member_id) = (answer.text()?, answer.text()?);
+        let code = answer.skip(4)?.code()?;
+        let generation = answer.i32()?;
+        let assignor = answer.text()?;
+        let _leader = answer.text()?;
+        let member_id = answer.text()?;
         let members = answer.array(|member| {
-            let (id, mut subscription) = (member.text()?, Reader(member.bytes()?));
-            let (version, topics) = (subscription.i16()?, subscription.array(Reader::topic)?);
+            let id = member.text()?;
+            let mut subscription = Reader(member.bytes()?);
+            let version = subscription.i16()?;
+            let topics = subscription.array(Reader::topic)?;
             let mut owned = Assignment::new();
             if version >= 1 {
                 let _user_data = subscription.bytes()?;
@@ -132,7 +138,8 @@ impl Request for SyncGroup<'_> {
     }
 
     fn read(_: i16, answer: &mut Reader) -> Result<Self::Answer> {
-        let (code, bytes): (Code, Bytes) = (answer.skip(4)?.code()?, answer.bytes()?);
+        let code: Code = answer.skip(4)?.code()?;
+        let bytes: Bytes = answer.bytes()?;
         if bytes.is_empty() {
             return Ok((code, Vec::new()));
         }

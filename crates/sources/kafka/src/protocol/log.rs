@@ -66,7 +66,8 @@ impl Layout {
 
 /// Reads a host and a port.
 pub fn address(answer: &mut Reader) -> Result<String> {
-    let (host, port) = (answer.topic()?, answer.i32()?);
+    let host = answer.topic()?;
+    let port = answer.i32()?;
     Ok(if host.contains(':') { format!("[{host}]:{port}") } else { format!("{host}:{port}") })
 }
 
@@ -88,7 +89,9 @@ impl Request for Metadata<'_> {
 
     fn read(version: i16, answer: &mut Reader) -> Result<Layout> {
         let brokers = answer.skip(if version >= 3 { 4 } else { 0 })?.array(|broker| {
-            let (id, address, _rack) = (broker.i32()?, address(broker)?, broker.text()?);
+            let id = broker.i32()?;
+            let address = address(broker)?;
+            let _rack = broker.text()?;
             Ok((id, address))
         })?;
         let brokers = BTreeMap::from_iter(brokers);
@@ -97,12 +100,15 @@ impl Request for Metadata<'_> {
         }
         let _controller = answer.i32()?;
         let topics = answer.array(|topic| {
-            let (code, name) = (topic.code()?, topic.topic()?);
+            let code = topic.code()?;
+            let name = topic.topic()?;
             let mut partitions = topic.skip(1)?.array(|partition| {
                 // The error code also reports replicas that are down, which does not concern a client.
-                let (index, leader) = (partition.skip(2)?.i32()?, partition.i32()?);
+                let index = partition.skip(2)?.i32()?;
+                let leader = partition.i32()?;
                 let epoch = if version >= 7 { partition.i32()? } else { NO_EPOCH };
-                let (_replicas, _in_sync) = (partition.array(Reader::i32)?, partition.array(Reader::i32)?);
+                let _replicas = partition.array(Reader::i32)?;
+                let _in_sync = partition.array(Reader::i32)?;
                 if version >= 5 {
                     let _offline = partition.array(Reader::i32)?;
                 }
@@ -140,7 +146,8 @@ impl Request for Produce<'_> {
     type Answer = Vec<(PartitionId, Code)>;
 
     fn write(&self, _: i16, out: &mut Writer) {
-        let (no_transaction, all_replicas) = (-1, -1);
+        let no_transaction = -1;
+        let all_replicas = -1;
         out.i16(no_transaction).i16(all_replicas).i32(self.timeout_ms);
         out.partitions(self.batches, |out, batch| _ = out.bytes(batch));
     }
@@ -197,7 +204,8 @@ impl Request for Fetch<'_> {
     fn write(&self, version: i16, out: &mut Writer) {
         out.i32(CLIENT).i32(self.wait_ms).i32(1).i32(self.bytes_max).i8(READ_COMMITTED);
         if version >= 7 {
-            let (no_session, last_epoch) = (0, -1);
+            let no_session = 0;
+            let last_epoch = -1;
             out.i32(no_session).i32(last_epoch);
         }
         out.partitions(self.offsets, |out, (offset, leader_epoch)| {
@@ -224,7 +232,9 @@ impl Request for Fetch<'_> {
             answer.skip(4)?;
         }
         answer.partitions(|partition| {
-            let (code, high_watermark, stable) = (partition.code()?, partition.i64()?, partition.i64()?);
+            let code = partition.code()?;
+            let high_watermark = partition.i64()?;
+            let stable = partition.i64()?;
             partition.skip(if version >= 5 { 8 } else { 0 })?;
             let aborted = partition.array(|aborted| {
                 Ok(AbortedTransaction { producer: aborted.i64()?, first_offset: aborted.i64()? })
@@ -290,7 +300,8 @@ impl Request for OffsetForLeaderEpoch<'_> {
 
     fn read(_: i16, answer: &mut Reader) -> Result<Self::Answer> {
         answer.skip(4)?.partitions_with_index(|partition| {
-            let (code, index) = (partition.code()?, partition.i32()?);
+            let code = partition.code()?;
+            let index = partition.i32()?;
             Ok((index, (code, Position { epoch: partition.i32()?, offset: partition.i64()? })))
         })
     }

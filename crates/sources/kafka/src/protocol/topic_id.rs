@@ -59,7 +59,9 @@ impl Request for TopicIds<'_> {
             out.raw(&no_uuid).unsigned_varint(name.len() as u64 + 1).raw(name.as_bytes());
             out.unsigned_varint(NO_TAGGED_FIELDS);
         }
-        let (creates_topics, lists_cluster_permissions, lists_topic_permissions) = (0, 0, 0);
+        let creates_topics = 0;
+        let lists_cluster_permissions = 0;
+        let lists_topic_permissions = 0;
         out.i8(creates_topics).i8(lists_cluster_permissions).i8(lists_topic_permissions);
         out.unsigned_varint(NO_TAGGED_FIELDS);
     }
@@ -71,7 +73,9 @@ impl Request for TopicIds<'_> {
             crc_fast::checksum(crc_fast::CrcAlgorithm::Crc32Iscsi, answer.compact_text()?.as_bytes()) as u32;
         let _controller = answer.i32()?;
         let topics = answer.compact_array(|topic| {
-            let (_code, name, uuid) = (topic.code()?, topic.compact_text()?, topic.uuid()?);
+            let _code = topic.code()?;
+            let name = topic.compact_text()?;
+            let uuid = topic.uuid()?;
             topic.skip(1)?.compact_array(skip_partition)?;
             let _permissions = topic.i32()?;
             topic.skip_tagged_fields()?;
@@ -90,14 +94,18 @@ impl Request for TopicIds<'_> {
 }
 
 fn skip_broker(broker: &mut Reader) -> Result<()> {
-    let (_id, _host) = (broker.i32()?, broker.compact_text()?);
-    let (_port, _rack) = (broker.i32()?, broker.compact_text()?);
+    let _id = broker.i32()?;
+    let _host = broker.compact_text()?;
+    let _port = broker.i32()?;
+    let _rack = broker.compact_text()?;
     broker.skip_tagged_fields()
 }
 
 fn skip_partition(partition: &mut Reader) -> Result<()> {
-    let (_code, _index) = (partition.code()?, partition.i32()?);
-    let (_leader, _epoch) = (partition.i32()?, partition.i32()?);
+    let _code = partition.code()?;
+    let _index = partition.i32()?;
+    let _leader = partition.i32()?;
+    let _epoch = partition.i32()?;
     let _replicas = partition.compact_array(Reader::i32)?;
     let _in_sync = partition.compact_array(Reader::i32)?;
     let _offline = partition.compact_array(Reader::i32)?;

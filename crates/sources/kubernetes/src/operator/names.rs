@@ -2,7 +2,8 @@
 
 /// Converts `httpSDConfigs` to `http_sd_configs`.
 pub fn snake_case(field: &str) -> String {
-    let (letters, mut key): (Vec<char>, _) = (field.chars().collect(), String::new());
+    let letters: Vec<char> = field.chars().collect();
+    let mut key = String::new();
     for (at, letter) in letters.iter().enumerate() {
         let follows_small = at > 0 && !letters[at - 1].is_ascii_uppercase();
         let begins_word = at > 0 && letters.get(at + 1).is_some_and(char::is_ascii_lowercase);

@@ -61,7 +61,8 @@ impl Holder {
 /// If `value` is a reference such as `{"name": "db", "key": "password"}`, returns the object and the key that
 /// it names. It refers to a ConfigMap if `field` is `configMap`, and otherwise to a Secret.
 fn reference<'v>(field: &str, value: &'v Value, namespace: &str) -> Option<(Holder, &'v str)> {
-    let (key, name) = (value.get("key")?.as_str()?, value["name"].as_str().unwrap_or_default());
+    let key = value.get("key")?.as_str()?;
+    let name = value["name"].as_str().unwrap_or_default();
     let holder =
         Holder { is_secret: field != "configMap", namespace: namespace.to_owned(), name: name.to_owned() };
     // Selector requirements and the key-value pairs in receivers also have a `key`, but are not references.

@@ -134,7 +134,8 @@ fn count(checks: impl Iterator<Item = usize>) -> usize {
 /// Says what to write instead of the field `unknown`.
 fn hint(fields: &[Field], unknown: &str) -> String {
     let plain = |name: &str| name.replace('_', "").to_lowercase();
-    let (unknown, names) = (plain(unknown), fields.iter().map(|field| field.name));
+    let unknown = plain(unknown);
+    let names = fields.iter().map(|field| field.name);
     match names.clone().filter(|name| plain(name).contains(&unknown)).min_by_key(|name| name.len()) {
         Some(name) => format!("did you mean {name}?"),
         None if fields.len() <= LISTED_FIELDS_MAX => {

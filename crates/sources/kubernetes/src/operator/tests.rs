@@ -56,7 +56,8 @@ fn the_strategy_decides_which_alerts_an_object_gets() {
     let object = SelectedObject { namespace: "shop".to_owned(), name: "web".to_owned(), content };
     let convert =
         |strategy| alertmanager_config(&object, &References::new(Duration::ZERO), &strategy).unwrap();
-    let (own, source) = (r#"namespace="shop""#, r#""a"=~"b\"""#);
+    let own = r#"namespace="shop""#;
+    let source = r#""a"=~"b\"""#;
     let mut expected = json!({
         "route": {"receiver": "shop/web/a", "continue": true, "mute_time_intervals": ["shop/web/night"]},
         "inhibit_rules": [{"source_matchers": [source]}],

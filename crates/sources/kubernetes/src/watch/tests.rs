@@ -32,7 +32,8 @@ async fn long_lists_come_in_pages() {
         serve(vec![("/pods?limit=500&continue=next", page("b", "")), ("/pods", page("a", "next"))]).await;
     let config =
         KubernetesDiscoveryConfig { api_server: url.clone(), ..KubernetesDiscoveryConfig::default() };
-    let (api, objects) = (Api::new(&config).unwrap(), Objects::default());
+    let api = Api::new(&config).unwrap();
+    let objects = Objects::default();
     assert_eq!(objects.list(&api, &format!("{url}/pods"), "").await.unwrap(), "7");
     assert_eq!(objects.all().len(), 2);
 }
@@ -102,7 +103,8 @@ async fn lists_use_the_cache_never_go_back_and_obey_retry_after() {
     let server = tokio::spawn(async move {
         let mut asked = Vec::new();
         for status in ["429 Too Many Requests\r\nretry-after: 1", "504 Timeout", "200 OK"] {
-            let (mut stream, mut request) = (listener.accept().await.unwrap().0, [0; 4096]);
+            let mut stream = listener.accept().await.unwrap().0;
+            let mut request = [0; 4096];
             let length = stream.read(&mut request).await.unwrap();
             asked.push(String::from_utf8_lossy(&request[..length]).split(' ').nth(1).unwrap().to_owned());
             let answer = format!("HTTP/1.1 {status}\r\nconnection: close\r\n\r\n{{\"message\": \"why\"}}");
@@ -111,7 +113,8 @@ async fn lists_use_the_cache_never_go_back_and_obey_retry_after() {
         asked
     });
     let api = Api::new(&KubernetesDiscoveryConfig { api_server: url.clone(), ..Default::default() }).unwrap();
-    let (objects, begin) = (Objects::default(), Instant::now());
+    let objects = Objects::default();
+    let begin = Instant::now();
     objects.list(&api, &url, "").await.unwrap_err();
     assert!(objects.error().unwrap().ends_with("429 Too Many Requests: why"));
     objects.list(&api, &url, "9").await.unwrap();
@@ -126,7 +129,8 @@ async fn fail_to_start_pod_logs(scheme: &str, answer: &[u8]) -> Vec<u8> {
     let api_server = format!("{scheme}://{}", listener.local_addr().unwrap());
     let config = KubernetesDiscoveryConfig { api_server, enable_http2: true, ..Default::default() };
     let server = async move {
-        let (mut stream, mut request) = (listener.accept().await.unwrap().0, [0; 4096]);
+        let mut stream = listener.accept().await.unwrap().0;
+        let mut request = [0; 4096];
         let length = stream.read(&mut request).await.unwrap();
         stream.write_all(answer).await.unwrap();
         request[..length].to_vec()

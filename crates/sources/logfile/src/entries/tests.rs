@@ -25,7 +25,8 @@ fn entries_in(zone: &str, text: &str) -> Vec<String> {
         lines: LineReader::new("test", Box::new(text.as_bytes())),
     };
     let mut reader = EntryReader::new(log(), &settings, false, || Some(survey(log().lines))).unwrap();
-    let (mut entries, mut entry) = (Vec::new(), Entry::default());
+    let mut entries = Vec::new();
+    let mut entry = Entry::default();
     while reader.next(&mut entry).unwrap() {
         let time = jiff::Timestamp::from_nanosecond(i128::from(entry.ts_ns)).unwrap();
         entries.push(format!("{time} {}", String::from_utf8_lossy(&entry.text)));

@@ -38,7 +38,8 @@ fn the_details_of_postgresql_belong_to_the_message_of_their_process() {
 
 #[test]
 fn reports_banners_and_documents_take_no_other_events() {
-    let (report, banner) = ("SIGSEGV: segmentation violation\nrax    0x0", "  ____  shop\n |____|");
+    let report = "SIGSEGV: segmentation violation\nrax    0x0";
+    let banner = "  ____  shop\n |____|";
     let closed = "=== REDIS BUG REPORT START ===\n=== REDIS BUG REPORT END ===";
     for entry in [report, banner, closed] {
         for line in ["2026-12-20 10:00:00 starting", " INFO shop: starting", "[INFO] --- compile ---"] {

@@ -32,10 +32,11 @@ fn only_times_that_may_recur_are_moved_after_a_mark() {
 #[test]
 fn no_two_lines_of_a_file_become_equal_in_any_order() {
     for generation_lines in [1, 7, 100, GENERATION_LINES] {
-        let (mut spacer, mut stored) =
-            (FileSpacer { generation_lines, ..FileSpacer::default() }, HashSet::new());
+        let mut spacer = FileSpacer { generation_lines, ..FileSpacer::default() };
+        let mut stored = HashSet::new();
         for number in 0..5000i64 {
-            let (ts_ns, text) = (number * number % 211 * SECOND_NS / 10, [(number % 3) as u8]);
+            let ts_ns = number * number % 211 * SECOND_NS / 10;
+            let text = [(number % 3) as u8];
             let spaced_ns = spacer.next(ts_ns, &text);
             assert!(
                 stored.insert((spaced_ns, text)) && (0..=number).contains(&(spaced_ns - ts_ns)),

@@ -41,7 +41,8 @@ impl fmt::Display for Assumption {
                 f.write_str("dates such as 7 Dec 20 were read as 20 December, behind a number that is no part of them")
             }
             Self::Zone(zone) => {
-                let (name, hours) = (zone.name, f64::from(zone.offset_s()) / 3600.0);
+                let name = zone.name;
+                let hours = f64::from(zone.offset_s()) / 3600.0;
                 write!(f, "{name} was read as UTC{hours:+}")?;
                 match zone.other_region {
                     Some(other) => write!(f, "; with --timezone {other} it is the zone of that name there"),

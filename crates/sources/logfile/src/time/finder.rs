@@ -333,7 +333,8 @@ fn first_time(line: &[u8]) -> Option<(Place, WrittenTime)> {
     {
         return Some((Place::Start, time));
     }
-    let (mut dated, mut weak) = (None, None);
+    let mut dated = None;
+    let mut weak = None;
     for (_, time) in times_inside(line, SEARCHED_BYTES) {
         let found = (Place::Inside, time);
         if has_date_and_time(time.layout) {

@@ -163,8 +163,8 @@ impl LiveTimes {
         let Some((time, ts_ns)) = self.time_in_format(&without_colors(line), now_ns) else {
             return (now_ns, TimeOrigin::Reading);
         };
-        let (ahead_ns, origin) =
-            (ts_ns.saturating_sub(now_ns), TimeOrigin::Text(time.written.layout, time.place));
+        let ahead_ns = ts_ns.saturating_sub(now_ns);
+        let origin = TimeOrigin::Text(time.written.layout, time.place);
         if ahead_ns.saturating_abs() <= NOW_NS_MAX {
             return (ts_ns, origin);
         }
@@ -204,7 +204,8 @@ impl LiveTimes {
     /// The time of an entry that begins with `line`, and was written at an unknown time before `now_ns`.
     pub fn of_old_line(&mut self, line: &[u8], now_ns: i64) -> (i64, TimeOrigin) {
         let line = without_colors(line);
-        let (own, learned) = (self.time_in_format(&line, now_ns), self.learned_time(&line, now_ns));
+        let own = self.time_in_format(&line, now_ns);
+        let learned = self.learned_time(&line, now_ns);
         let (layout, place, ts_ns) = match (own, learned) {
             // Prefer the learned reading, because the sample has settled the order of day and month and
             // confirmed that this is a timestamp.

@@ -122,7 +122,8 @@ mod tests {
     fn a_repeated_hour_has_two_moments() {
         let mut berlin = LocalClock::new(TimeZone::get("Europe/Berlin").unwrap());
         let repeated = berlin.moments(ns("2025-10-26T02:30:00Z"));
-        let (first_ns, second_ns) = (ns("2025-10-26T00:30:00Z"), ns("2025-10-26T01:30:00Z"));
+        let first_ns = ns("2025-10-26T00:30:00Z");
+        let second_ns = ns("2025-10-26T01:30:00Z");
         assert_eq!(repeated, Moments { first_ns, second_ns });
         assert!(!berlin.moments(ns("2025-10-26T03:00:00Z")).is_repeated());
         assert!(!berlin.moments(ns("2025-03-30T02:30:00Z")).is_repeated(), "a time that did not exist");

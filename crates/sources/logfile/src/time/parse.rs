@@ -143,7 +143,8 @@ impl Cursor<'_> {
         if !behind.get(gap).is_some_and(|byte| byte.is_ascii_digit() || *byte == b'd') {
             return None;
         }
-        let (month, length) = (names::month(word)?, word.len());
+        let month = names::month(word)?;
+        let length = word.len();
         self.at += length;
         if self.peek() == b'.' && !self.peek_at(1).is_ascii_digit() {
             self.at += 1;
@@ -309,7 +310,8 @@ impl Cursor<'_> {
             return None;
         }
         let second = self.short_number()?;
-        let (mut layout, mut third) = (DateLayout::TwoNumbers, 0);
+        let mut layout = DateLayout::TwoNumbers;
+        let mut third = 0;
         let has_space = separator == b'.' && self.peek_at(1) == b' ';
         if self.peek() == separator && self.peek_at(1 + usize::from(has_space)).is_ascii_digit() {
             let start = self.at;
@@ -329,7 +331,9 @@ impl Cursor<'_> {
             };
         }
         let clock = self.clock_after_gap(separator)?;
-        let (date, ns, zone) = ([first, second, third], clock.ns, clock.zone);
+        let date = [first, second, third];
+        let ns = clock.ns;
+        let zone = clock.zone;
         let time = WrittenTime { layout, date, separator, ns, zone };
         super::DateOrder::ALL.iter().any(|order| order.date_of(&time).is_some()).then_some(time)
     }
@@ -352,7 +356,9 @@ impl Cursor<'_> {
             }
             (2, next) if next != b':' => {
                 let clock = self.clock_after_gap(separator)?;
-                let (date, ns, zone) = ([day, month, number as i32], clock.ns, clock.zone);
+                let date = [day, month, number as i32];
+                let ns = clock.ns;
+                let zone = clock.zone;
                 let layout = DateLayout::NameBetween;
                 let time = WrittenTime { layout, date, separator, ns, zone };
                 return super::DateOrder::ALL
@@ -543,7 +549,8 @@ impl Cursor<'_> {
     /// Reads the digits after a decimal point as nanoseconds.
     fn decimals(&mut self) -> i64 {
         self.at += 1;
-        let (mut ns, mut unit_ns) = (0, SECOND_NS / 10);
+        let mut ns = 0;
+        let mut unit_ns = SECOND_NS / 10;
         while self.peek().is_ascii_digit() {
             ns += i64::from(self.peek() - b'0') * unit_ns;
             unit_ns /= 10;

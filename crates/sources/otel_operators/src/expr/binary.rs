@@ -104,7 +104,8 @@ fn matches_computed(text: &[u8], pattern: &[u8]) -> Result<bool> {
 }
 
 fn range(first: &Operand<'_>, last: &Operand<'_>) -> Result<Operand<'static>> {
-    let (first, last) = (first.int()?, last.int()?);
+    let first = first.int()?;
+    let last = last.int()?;
     if last.saturating_sub(first) >= RANGE_ITEMS_MAX {
         return Err(Error::limit(format!(
             "a range has more than {RANGE_ITEMS_MAX} numbers; compare with its ends instead"

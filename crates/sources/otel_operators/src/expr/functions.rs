@@ -120,7 +120,8 @@ fn trim(arguments: &[Operand<'_>]) -> Output {
 }
 
 fn split(arguments: &[Operand<'_>]) -> Output {
-    let (whole, separator) = (arguments[0].string()?, arguments[1].string()?);
+    let whole = arguments[0].string()?;
+    let separator = arguments[1].string()?;
     // Rust also matches an empty separator at both ends. Allow one extra part for the empty one at the start,
     // and drop the empty parts.
     let count = limit(arguments.get(2))?.saturating_add(separator.is_empty().into());
@@ -130,13 +131,16 @@ fn split(arguments: &[Operand<'_>]) -> Output {
 }
 
 fn replace(arguments: &[Operand<'_>]) -> Output {
-    let (whole, old, new) = (arguments[0].string()?, arguments[1].string()?, arguments[2].string()?);
+    let whole = arguments[0].string()?;
+    let old = arguments[1].string()?;
+    let new = arguments[2].string()?;
     check_size(whole.matches(&*old).count(), new.len())?;
     string(whole.replacen(&*old, &new, limit(arguments.get(3))?))
 }
 
 fn repeat(arguments: &[Operand<'_>]) -> Output {
-    let (part, count) = (arguments[0].bytes()?, limit(arguments.get(1))?);
+    let part = arguments[0].bytes()?;
+    let count = limit(arguments.get(1))?;
     check_size(count, part.len().max(1))?;
     string(part.repeat(count))
 }
@@ -149,7 +153,8 @@ fn join(arguments: &[Operand<'_>]) -> Output {
 }
 
 fn join_host_port(arguments: &[Operand<'_>]) -> Output {
-    let (host, port) = (arguments[0].string()?, arguments[1].display());
+    let host = arguments[0].string()?;
+    let port = arguments[1].display();
     string(if host.contains(':') { format!("[{host}]:{port}") } else { format!("{host}:{port}") })
 }
 

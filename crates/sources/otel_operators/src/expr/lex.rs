@@ -15,7 +15,8 @@ pub enum Token<'a> {
 }
 
 pub fn tokens(source: &str) -> Result<Vec<Token<'_>>> {
-    let (mut tokens, mut rest) = (Vec::new(), source.trim_start());
+    let mut tokens = Vec::new();
+    let mut rest = source.trim_start();
     while !rest.is_empty() {
         if let Some((start, end)) =
             [("//", "\n"), ("/*", "*/")].into_iter().find(|(start, _)| rest.starts_with(start))
@@ -78,7 +79,8 @@ fn number(rest: &str) -> Option<(Token<'_>, &str)> {
 
 /// Reads a string literal after its opening `quote`. Returns the token and the text after the closing quote.
 fn string(rest: &str, quote: char) -> Option<(Token<'_>, &str)> {
-    let (mut out, mut letters) = (String::new(), rest.chars());
+    let mut out = String::new();
+    let mut letters = rest.chars();
     loop {
         let letter = letters.next()?;
         if letter == quote {

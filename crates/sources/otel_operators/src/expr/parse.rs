@@ -146,7 +146,8 @@ impl<'a> Parser<'a> {
             return node(Operation::Let(name), vec![self.expression_before(";")?, self.expression()?]);
         }
         if self.skip("if") {
-            let (condition, then) = (self.expression()?, self.block()?);
+            let condition = self.expression()?;
+            let then = self.block()?;
             self.expect("else")?;
             return node(Operation::Conditional, vec![condition, then, self.block()?]);
         }

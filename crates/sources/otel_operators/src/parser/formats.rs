@@ -23,7 +23,8 @@ pub fn regex(keys: &Keys) -> Option<Edit> {
     // Fields other than the body, such as the file path, tend to repeat in consecutive records, so the last
     // match is cached. `matched` is its input, and `locations` still holds its groups.
     let has_cache = has_cache || parser.from.root != Root::Body;
-    let (mut locations, mut matched) = (regex.compiled().capture_locations(), Vec::new());
+    let mut locations = regex.compiled().capture_locations();
+    let mut matched = Vec::new();
     Some(parser.with(move |input, _| {
         let input = decode_utf8(input);
         let input = input.as_bytes();

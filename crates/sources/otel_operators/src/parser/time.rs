@@ -45,7 +45,9 @@ pub fn parser(keys: &Keys) -> Option<Edit> {
         LayoutType::Go => required(keys, "layout", |layout| Ok(TimeLayout::go(layout))),
         LayoutType::Epoch => return epoch_parser(keys, from),
     };
-    let (from, layout, written) = (from?, layout?, keys.text("layout")?);
+    let from = from?;
+    let layout = layout?;
+    let written = keys.text("layout")?;
     let location =
         location.unwrap_or_else(|| if written.ends_with('Z') { TimeZone::UTC } else { TimeZone::system() });
     Some(Box::new(move |record| {

@@ -103,13 +103,18 @@ impl Histogram {
         let count = |index: i64| self.counts.get(&index).copied().unwrap_or(0);
         put_fixed(out, SUM, self.sum.to_bits());
         if let Layout::Explicit(bounds) = layout {
-            let (bucket_counts, explicit_bounds) = (6, 7);
+            let bucket_counts = 6;
+            let explicit_bounds = 7;
             let counts = (0..=bounds.len() as i64).flat_map(|index| count(index).to_le_bytes());
             put_message(out, bucket_counts, |out| out.extend(counts));
             let bounds: Vec<u8> = bounds.iter().flat_map(|bound| bound.to_le_bytes()).collect();
             return put_bytes(out, explicit_bounds, &bounds);
         }
-        let (scale, zero_count, positive, min, max) = (6, 7, 8, 12, 13);
+        let scale = 6;
+        let zero_count = 7;
+        let positive = 8;
+        let min = 12;
+        let max = 13;
         if !self.counts.is_empty() {
             put_varint(out, scale, zigzag(i64::from(SCALE_MAX - self.halvings)));
         }

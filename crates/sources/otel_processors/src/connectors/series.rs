@@ -122,9 +122,11 @@ impl SeriesTable {
 
     /// Counts an observation in the metric at position `metric` of the options.
     pub fn observe(&mut self, resource: usize, metric: usize, attributes: &[u8], seen: Observation) {
-        let (options, resource) = (&self.options, &mut self.resources[resource]);
+        let options = &self.options;
+        let resource = &mut self.resources[resource];
         resource.seen_ns = seen.now_ns;
-        let (all, metric) = (&mut resource.metrics[metric], &options.metrics[metric]);
+        let all = &mut resource.metrics[metric];
+        let metric = &options.metrics[metric];
         let series = match all.get_index_of(attributes) {
             Some(at) => &mut all[at],
             None if self.bytes >= BYTES_MAX => return self.dropped += 1,
@@ -154,7 +156,8 @@ impl SeriesTable {
 
     /// Returns one request for each resource, and then removes what has expired.
     pub fn flush(&mut self, now_ns: i64) -> Vec<MetricsRequest> {
-        let (options, dropped) = (&self.options, std::mem::take(&mut self.dropped));
+        let options = &self.options;
+        let dropped = std::mem::take(&mut self.dropped);
         let resources = self.resources.iter_mut();
         let requests = resources
             .map(|((tenant, _), resource)| (tenant.clone(), resource.encode(options, now_ns)))
@@ -222,7 +225,13 @@ impl Metric {
     /// Encodes this metric with the series `all` as an OTLP `Metric`.
     fn put(&self, all: &mut IndexMap<Vec<u8>, Series>, options: &Options, now_ns: i64, out: &mut Vec<u8>) {
         // These are protobuf field numbers. Those in the second group depend on the type of the metric.
-        let (name, unit, point, temporality, is_monotonic, start, time) = (1, 3, 1, 2, 3, 2, 3);
+        let name = 1;
+        let unit = 3;
+        let point = 1;
+        let temporality = 2;
+        let is_monotonic = 3;
+        let start = 2;
+        let time = 3;
         let (data, attribute, count, exemplar) = match self.layout {
             None => (7, 7, 6, 5),
             Some(Layout::Explicit(_)) => (9, 9, 4, 8),
@@ -259,7 +268,10 @@ impl Metric {
 
 impl Observation {
     fn put_exemplar(&self, now_ns: i64, out: &mut Vec<u8>) {
-        let (time, as_double, span_id, trace_id) = (2, 3, 4, 5);
+        let time = 2;
+        let as_double = 3;
+        let span_id = 4;
+        let trace_id = 5;
         let (trace, span) = self.ids.unwrap_or_default();
         put_fixed(out, time, now_ns as u64);
         put_fixed(out, as_double, self.value.to_bits());

@@ -49,7 +49,8 @@ pub struct SpanMetrics {
 
 impl SpanMetrics {
     pub fn new(keys: &Keys) -> Self {
-        let (histogram, events) = (keys.section("histogram"), keys.section("events"));
+        let histogram = keys.section("histogram");
+        let events = keys.section("events");
         let unit = histogram.text("unit").unwrap_or_else(|| "ms".to_owned());
         if !["ms", "s"].contains(&unit.as_str()) {
             histogram.refuse("unit", &format!("{unit:?} is neither ms nor s"));
@@ -99,7 +100,8 @@ impl SpanMetrics {
                 put(key, value);
             }
         }
-        let (name, version) = (scope.text(1), scope.text(2));
+        let name = scope.text(1);
+        let version = scope.text(2);
         if self.scopes.iter().any(|wanted| *wanted.as_bytes() == *name) {
             put("span.instrumentation.scope.name", &name);
             if !version.is_empty() {
@@ -130,7 +132,8 @@ impl SpanMetrics {
         let seen = Observation { value: duration_ns(span) / self.unit_ns, weight, ids, now_ns };
         let mut events =
             if self.dimensions[EVENTS].is_some() { span.clone().take_inner() } else { Vec::new() };
-        let (common, attributes) = (key.len(), span.attributes());
+        let common = key.len();
+        let attributes = span.attributes();
         let mut observe = |metric: usize, event: &[KeyValue<'_>]| {
             let Some(dimensions) = &self.dimensions[metric] else { return };
             key.truncate(common);
@@ -227,7 +230,8 @@ fn dimensions(items: impl Iterator<Item = Keys>) -> Vec<Dimension> {
 fn encode_sorted(attributes: &[KeyValue<'_>], names: &[String]) -> Vec<u8> {
     let is_wanted =
         |pair: &&KeyValue<'_>| names.is_empty() || names.iter().any(|name| *name.as_bytes() == *pair.key);
-    let (mut pairs, mut out) = (attributes.iter().filter(is_wanted).collect::<Vec<_>>(), Vec::new());
+    let mut pairs = attributes.iter().filter(is_wanted).collect::<Vec<_>>();
+    let mut out = Vec::new();
     pairs.sort_unstable_by_key(|pair| &pair.key);
     pairs.iter().for_each(|pair| put_attribute(&mut out, &pair.key, &pair.value));
     out

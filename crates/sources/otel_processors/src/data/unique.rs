@@ -72,7 +72,8 @@ mod tests {
     #[test]
     fn many_keys_are_as_unique_as_few() {
         for count in [1, FEW, 3 * FEW] {
-            let (mut unique, mut naive) = (UniquePairs::default(), Attributes::new());
+            let mut unique = UniquePairs::default();
+            let mut naive = Attributes::new();
             for at in 0..3 * count {
                 let key: Cow<'static, [u8]> = ((at * 7) % count).to_string().into_bytes().into();
                 unique.set(key.clone(), AnyValue::Int(at as i64));

@@ -48,7 +48,9 @@ pub struct EvalContext<'c, 'a> {
 impl<'c, 'a> EvalContext<'c, 'a> {
     /// A context with the resource alone.
     pub fn new(resource: &'c mut Record<'a>, now_ns: i64) -> Self {
-        let (added, cache, variables) = (Vec::new(), Vec::new(), Vec::new());
+        let added = Vec::new();
+        let cache = Vec::new();
+        let variables = Vec::new();
         Self { resource, scope: None, item: None, inner: None, added, cache, variables, now_ns }
     }
 
@@ -229,7 +231,8 @@ fn owned(value: AnyValue<'_>) -> AnyValue<'static> {
 /// Code and message of a span's status.
 fn status<'a>(record: &mut Record<'a>) -> (u64, Cow<'a, [u8]>) {
     let status = record.text(STATUS);
-    let (mut code, mut message) = (0, Vec::new());
+    let mut code = 0;
+    let mut message = Vec::new();
     let mut fields = FieldReader::new(&status, "Status");
     while let Ok(Some(field)) = fields.next_field() {
         match field {

@@ -28,7 +28,8 @@ const MARKS: &[&str] = &[
 /// # Errors
 /// An invalid token, which the message quotes.
 pub fn tokens(text: &str) -> Result<Vec<Token>> {
-    let (mut found, mut rest) = (Vec::new(), text.trim_start());
+    let mut found = Vec::new();
+    let mut rest = text.trim_start();
     while !rest.is_empty() {
         let (token, length) = token(rest)?;
         found.push(token);

@@ -219,7 +219,8 @@ impl Parser {
     fn operation(&mut self, marks: &[&str]) -> Result<Expression> {
         let is_sum = marks.contains(&"+");
         let operand = |parser: &mut Self| if is_sum { parser.operation(&["*", "/"]) } else { parser.value() };
-        let (mut left, mut count) = (operand(self)?, 0);
+        let mut left = operand(self)?;
+        let mut count = 0;
         while let Some(mark) = marks.iter().find(|mark| self.take(mark)) {
             // Each operation makes the tree deeper.
             count += 1;

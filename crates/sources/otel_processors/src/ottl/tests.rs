@@ -19,7 +19,9 @@ fn map(pairs: &[(&str, AnyValue<'static>)]) -> AnyValue<'static> {
 /// The value of an expression as text, with its type where that could be another one. The log record has some attributes.
 fn value(expression: &str) -> base::Result<String> {
     let statement = Statement::parse(&format!("set(attributes[\"out\"], {expression})"), Context::Log)?;
-    let (mut resource, mut scope, mut log) = (Record::new(&RESOURCE), Record::new(&SCOPE), Record::new(&LOG));
+    let mut resource = Record::new(&RESOURCE);
+    let mut scope = Record::new(&SCOPE);
+    let mut log = Record::new(&LOG);
     let things = [
         map(&[("name", text("foo")), ("value", AnyValue::Int(2))]),
         map(&[("name", text("bar")), ("value", AnyValue::Int(5))]),
@@ -259,8 +261,9 @@ fn the_examples_of_converters_have_their_values() {
 /// Attributes of a span after `statement`, as JSON.
 fn after(statement: &str) -> String {
     let statement = Statement::parse(statement, Context::Span).unwrap();
-    let (mut resource, mut scope, mut span) =
-        (Record::new(&RESOURCE), Record::new(&SCOPE), Record::new(&SPAN));
+    let mut resource = Record::new(&RESOURCE);
+    let mut scope = Record::new(&SCOPE);
+    let mut span = Record::new(&SPAN);
     let AnyValue::Map(pairs) = map(&[
         ("http.target", text("/user/7/list/3")),
         ("kube_pod", text("password=secret x")),
@@ -348,8 +351,9 @@ fn editors_change_fields() {
 
 #[test]
 fn fields_of_spans_and_points_can_be_set() {
-    let (mut resource, mut scope, mut span) =
-        (Record::new(&RESOURCE), Record::new(&SCOPE), Record::new(&SPAN));
+    let mut resource = Record::new(&RESOURCE);
+    let mut scope = Record::new(&SCOPE);
+    let mut span = Record::new(&SPAN);
     span.set_field(5, Some(FieldContent::Bytes(b"GET /api/v1/users/123".into())));
     span.set_field(6, Some(FieldContent::Varint(2)));
     for (key, value) in [("http.method", "GET"), ("http.route", "/api/v1/users/{id}")] {
@@ -383,7 +387,8 @@ fn fields_of_spans_and_points_can_be_set() {
     point.set_field(6, Some(FieldContent::Fixed64(7)));
     let statement =
         Statement::parse("set(value_double, Double(value_int) * 2.5)", Context::DataPoint).unwrap();
-    let (mut resource, mut scope) = (Record::new(&RESOURCE), Record::new(&SCOPE));
+    let mut resource = Record::new(&RESOURCE);
+    let mut scope = Record::new(&SCOPE);
     let mut ctx = EvalContext {
         scope: Some(&mut scope),
         inner: Some(&mut point),
@@ -400,9 +405,11 @@ fn a_statement_changes_only_the_field_that_it_sets() {
         let paths = context.own_place().1.iter().map(|(path, _)| path);
         for (path, value) in paths.flat_map(|path| ["2", "2.5", "\"a\""].map(|value| (path, value))) {
             let Ok(statement) = Statement::parse(&format!("set({path}, {value})"), context) else { continue };
-            let (mut resource, mut scope, mut record) =
-                (Record::new(&RESOURCE), Record::new(&SCOPE), Record::new(kind));
-            let (numbers, marker) = (1..=16, FieldContent::Fixed32(77));
+            let mut resource = Record::new(&RESOURCE);
+            let mut scope = Record::new(&SCOPE);
+            let mut record = Record::new(kind);
+            let numbers = 1..=16;
+            let marker = FieldContent::Fixed32(77);
             numbers.clone().for_each(|number| record.set_field(number, Some(marker.clone())));
             let mut ctx = EvalContext { scope: Some(&mut scope), ..EvalContext::new(&mut resource, NOW_NS) };
             *(if context == Context::DataPoint { &mut ctx.inner } else { &mut ctx.item }) = Some(&mut record);
@@ -426,8 +433,9 @@ fn the_kind_of_a_span_is_a_number_and_has_two_names() {
         r#"set(name, kind.string) where kind.deprecated_string == "SPAN_KIND_PRODUCER""#,
     ]
     .map(|text| Statement::parse(text, Context::Span).unwrap());
-    let (mut resource, mut scope, mut span) =
-        (Record::new(&RESOURCE), Record::new(&SCOPE), Record::new(&SPAN));
+    let mut resource = Record::new(&RESOURCE);
+    let mut scope = Record::new(&SCOPE);
+    let mut span = Record::new(&SPAN);
     let mut ctx = EvalContext {
         scope: Some(&mut scope),
         item: Some(&mut span),

@@ -67,7 +67,8 @@ impl Attributes {
 
 impl Action {
     fn new(keys: &Settings) -> Result<Self> {
-        let (key, name): (String, String) = (keys.take("key"), keys.take("action"));
+        let key: String = keys.take("key");
+        let name: String = keys.take("action");
         let pattern = keys.optional::<String>("pattern").filter(|pattern| !pattern.is_empty());
         let pattern = pattern.map(|pattern| GoRegex::new(&pattern)).transpose()?;
         let kind = match name.to_lowercase().as_str() {

@@ -84,7 +84,8 @@ impl DeltaToCumulative {
         kind: u32,
         now_ns: i64,
     ) -> bool {
-        let (mut other_streams, mut other_bytes) = (state.streams.len(), state.bytes);
+        let mut other_streams = state.streams.len();
+        let mut other_bytes = state.bytes;
         if let Some(Stream { total, bytes, .. }) = state.streams.get_mut(&id) {
             if point.number(START) < total.number(START) || point.number(TIME) <= total.number(TIME) {
                 state.out_of_order += 1;
@@ -140,13 +141,15 @@ impl Processor for DeltaToCumulative {
         if !data.signal.has_series() {
             return Ok(data);
         }
-        let (state, scratch) = (&mut *self.state.lock(), &mut Vec::new());
+        let state = &mut *self.state.lock();
+        let scratch = &mut Vec::new();
         self.sweep(state, now_ns);
         let tenant_id = xxh3_128(tenant.map_or("", Tenant::as_str).as_bytes());
         for group in &mut data.resources {
             let resource_id = identity(tenant_id, &[], Some(&mut group.resource), scratch);
             for scope in &mut group.scopes {
-                let (name, version) = (scope.scope.text(1), scope.scope.text(2));
+                let name = scope.scope.text(1);
+                let version = scope.scope.text(2);
                 let scope_id = identity(resource_id, &[&name, &version], Some(&mut scope.scope), scratch);
                 scope.items.retain_mut(|metric| {
                     let kind = metric.inner_number();
@@ -155,7 +158,8 @@ impl Processor for DeltaToCumulative {
                     {
                         return true;
                     }
-                    let (name, unit) = (metric.text(1), metric.text(3));
+                    let name = metric.text(1);
+                    let unit = metric.text(3);
                     let form = [kind as u8, metric.inner_field(IS_MONOTONIC) as u8];
                     let metric_id = identity(scope_id, &[&name, &unit, &form], None, scratch);
                     let mut points = metric.take_inner();
@@ -198,7 +202,8 @@ impl Stream {
             HISTOGRAM => 8,
             _ => 11,
         };
-        let (mut total, mut bytes) = (Record::new(point.kind()), 2 * size_of::<Self>());
+        let mut total = Record::new(point.kind());
+        let mut bytes = 2 * size_of::<Self>();
         for number in (START..=ZERO_THRESHOLD).filter(|number| *number != exemplars) {
             for content in point.all_fields(number) {
                 bytes += 2 * size_of_val(content);
@@ -282,7 +287,8 @@ impl Exponential {
     /// Returns the index and count of each non-empty bucket. The indexes are converted to `scale`, which must
     /// not exceed the histogram's own.
     fn buckets(&self, sign: usize, scale: i64) -> impl Iterator<Item = (i64, u64)> {
-        let (buckets, shift) = (&self.signs[sign], (self.scale - scale).min(63));
+        let buckets = &self.signs[sign];
+        let shift = (self.scale - scale).min(63);
         let indexed = (i64::from(buckets.offset as i32)..).zip(&buckets.counts);
         indexed.filter(|(_, count)| **count > 0).map(move |(index, count)| (index >> shift, *count))
     }

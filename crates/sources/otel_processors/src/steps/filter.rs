@@ -37,7 +37,8 @@ const SECTIONS: &[Section] = &[
 impl Filter {
     pub fn new(settings: &Settings) -> Result<Self> {
         let errors = ErrorMode::read(settings, ErrorMode::Ignore);
-        let (mut conditions, mut matches) = (Vec::new(), Vec::new());
+        let mut conditions = Vec::new();
+        let mut matches = Vec::new();
         for (section, signal, lists) in SECTIONS {
             let keys = settings.section(section);
             for (key, context) in *lists {
@@ -61,8 +62,8 @@ impl Filter {
                 settings.check(key, add(&mut conditions, signal, None, vec![text], errors));
             }
             for section in sections {
-                let (context, errors) =
-                    (section.take::<String>("context"), ErrorMode::read(&section, errors));
+                let context = section.take::<String>("context");
+                let errors = ErrorMode::read(&section, errors);
                 section.check(
                     "conditions",
                     add(&mut conditions, signal, Some(&context), section.take("conditions"), errors),

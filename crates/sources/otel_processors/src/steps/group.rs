@@ -42,7 +42,8 @@ struct Groups<'a> {
 
 /// Encodes the attributes into a single key for comparison.
 fn key_of(attributes: &Attributes<'_>) -> Vec<u8> {
-    let (mut record, mut key) = (Record::new(&RESOURCE), Vec::new());
+    let mut record = Record::new(&RESOURCE);
+    let mut key = Vec::new();
     record.attributes_mut().clone_from(attributes);
     record.encode(&mut key);
     key

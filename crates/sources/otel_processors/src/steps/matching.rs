@@ -105,7 +105,8 @@ impl Match {
             let resource_suffices = properties == Properties::Metrics && key == "exclude";
             Ok::<_, Error>(Some(Conditions { resource_suffices, ..conditions }))
         };
-        let (include, exclude) = (side("include")?, side("exclude")?);
+        let include = side("include")?;
+        let exclude = side("exclude")?;
         Ok((include.is_some() || exclude.is_some()).then_some(Self { include, exclude }))
     }
 
@@ -140,7 +141,8 @@ impl Conditions {
         let texts = |texts: Vec<String>| -> Result<Vec<Text>> { texts.into_iter().map(matcher).collect() };
         let pairs = |sections: Vec<Settings>| -> Result<Vec<(String, Option<Text>)>> {
             let pair = |section: Settings| {
-                let (key, upper): (String, String) = (section.take("key"), section.take("Key"));
+                let key: String = section.take("key");
+                let upper: String = section.take("Key");
                 let value: Option<Value> = section.optional("value").or(section.optional("Value"));
                 let text = value.map(|value| value.as_str().map_or_else(|| value.to_string(), str::to_owned));
                 let text = text.map(matcher).transpose()?;
@@ -213,7 +215,8 @@ impl Conditions {
     }
 
     fn matches_library(&self, scope: &mut Record<'_>) -> bool {
-        let (library, version) = (scope.text(SCOPE_NAME), scope.text(SCOPE_VERSION));
+        let library = scope.text(SCOPE_NAME);
+        let version = scope.text(SCOPE_VERSION);
         let is_library = |(name, wanted): &(Text, Option<Text>)| {
             name.matches(&library) && wanted.as_ref().is_none_or(|wanted| wanted.matches(&version))
         };

@@ -147,7 +147,8 @@ impl PodTable {
                 by_key.insert(key, containers.clone());
             }
         }
-        let (mut table, mut gone) = (self.0.write(), HashMap::new());
+        let mut table = self.0.write();
+        let mut gone = HashMap::new();
         for (key, containers) in std::mem::take(&mut table.by_key) {
             let since = table.gone.get(&key).copied().unwrap_or_else(Instant::now);
             if !by_key.contains_key(&key) && key.parse::<IpAddr>().is_err() && since.elapsed() < GONE_GRACE {
@@ -248,11 +249,14 @@ impl PodAttributes {
             return Err(Error::invalid(format!("extract.metadata: the agent does not know {unknown:?}")));
         }
         let mut patterns = Vec::new();
-        let (mut extracted, mut has_annotated) = (Vec::new(), extract.take("otel_annotations"));
+        let mut extracted = Vec::new();
+        let mut has_annotated = extract.take("otel_annotations");
         for (key, kind) in [("labels", "label"), ("annotations", "annotation")] {
             for item in extract.sections(key) {
-                let (name, tag): (String, String) = (item.take("key"), item.take("tag_name"));
-                let (from, pattern): (String, String) = (item.take("from"), item.take("key_regex"));
+                let name: String = item.take("key");
+                let tag: String = item.take("tag_name");
+                let from: String = item.take("from");
+                let pattern: String = item.take("key_regex");
                 let from = if from.is_empty() { "pod" } else { from.as_str() };
                 if !["pod", "namespace", "node"].contains(&from) {
                     return Err(Error::invalid(format!(
@@ -329,7 +333,8 @@ fn associations(settings: &Settings) -> Result<Vec<Vec<Source>>> {
     let mut associations = Vec::new();
     for association in settings.sections("pod_association") {
         let sources = association.sections("sources").into_iter().map(|source| {
-            let (from, name): (String, String) = (source.take("from"), source.take("name"));
+            let from: String = source.take("from");
+            let name: String = source.take("name");
             match from.as_str() {
                 "connection" => Ok(Source::Connection),
                 "resource_attribute" => Ok(Source::Attribute(name)),

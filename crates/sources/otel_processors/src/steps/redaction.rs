@@ -88,7 +88,8 @@ impl Redaction {
         };
         let ignored_patterns = patterns("ignored_key_patterns")?;
         let blocked_patterns = patterns("blocked_key_patterns")?;
-        let (blocked_values, allowed_values) = (patterns("blocked_values")?, patterns("allowed_values")?);
+        let blocked_values = patterns("blocked_values")?;
+        let allowed_values = patterns("allowed_values")?;
         Ok(Self {
             allows_all_keys: settings.take("allow_all_keys"),
             allowed_keys: settings.take("allowed_keys"),
@@ -149,7 +150,8 @@ impl Redaction {
             if !regex.is_match(old.as_bytes()) {
                 continue;
             }
-            let (mut new, mut end) = (String::new(), 0);
+            let mut new = String::new();
+            let mut end = 0;
             for found in regex.find_all(old.as_bytes()) {
                 let part = |start: usize, end: usize| old.get(start..end).unwrap_or_default();
                 new.push_str(part(end, found.start()));
@@ -270,7 +272,8 @@ impl Redaction {
         let Findings { removed, masked, allowed, ignored } = findings;
         let lists = [("redacted", removed), ("masked", masked), ("allowed", allowed), ("ignored", ignored)];
         for (kind, mut names) in lists.into_iter().filter(|(_, names)| !names.is_empty()) {
-            let (keys, count) = (format!("{prefix}.{kind}.keys"), format!("{prefix}.{kind}.count"));
+            let keys = format!("{prefix}.{kind}.keys");
+            let count = format!("{prefix}.{kind}.count");
             let before = match attribute(pairs, count.as_bytes()) {
                 Some(AnyValue::Int(before)) => *before,
                 _ => 0,
@@ -299,7 +302,8 @@ impl Processor for Redaction {
                 for item in &mut scope.items {
                     if std::ptr::eq(item.kind(), &LOG) {
                         self.redact(item.attributes_mut());
-                        let (mut text, mut findings) = (body(item), Findings::default());
+                        let mut text = body(item);
+                        let mut findings = Findings::default();
                         if self.redact_body(&mut text, "", &mut findings) {
                             let mut out = Vec::new();
                             put_value(&mut out, &text);

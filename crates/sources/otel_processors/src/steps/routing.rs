@@ -66,7 +66,8 @@ impl Routing {
 
 impl Route {
     fn new(keys: &Settings, pipeline: &str) -> Result<Self> {
-        let (mut condition, statement): (String, String) = (keys.take("condition"), keys.take("statement"));
+        let mut condition: String = keys.take("condition");
+        let statement: String = keys.take("statement");
         let pipelines: Vec<String> = keys.take("pipelines");
         if condition.is_empty() == statement.is_empty() || pipelines.is_empty() {
             return Err(Error::invalid("a route needs pipelines, and either a condition or a statement"));

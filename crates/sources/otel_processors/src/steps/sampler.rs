@@ -150,7 +150,8 @@ impl Sampler {
     /// Spreads the FNV-1a hash over the bits of a random value in the Collector's layout. Low buckets become high values.
     fn hash(&self, id: &[u8]) -> u64 {
         let hash = u64::from(base::fnv32::fnv1a(self.hash_seed.to_le_bytes().iter().chain(id).copied()));
-        let (bucket, filler) = (hash % BUCKETS, hash >> (u32::BITS - BUCKET_BITS));
+        let bucket = hash % BUCKETS;
+        let filler = hash >> (u32::BITS - BUCKET_BITS);
         (BUCKETS - 1 - bucket) << (RANDOM_BITS - BUCKET_BITS)
             | (filler ^ (filler << 10)) << BUCKET_BITS
             | bucket

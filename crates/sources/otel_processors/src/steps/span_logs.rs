@@ -103,7 +103,8 @@ impl SpanLogs {
     }
 
     fn add<'a>(&'a self, kind: &str, pairs: &Pairs<'a>, out: &mut Output<'a>) -> Result<()> {
-        let (mut record, mut body) = (Record::new(&LOG), Vec::new());
+        let mut record = Record::new(&LOG);
+        let mut body = Vec::new();
         put_value(&mut body, &text(logfmt(pairs)));
         out.bytes += size_of::<Record<'_>>() + body.len();
         if out.bytes > OUTPUT_BYTES_MAX {
@@ -128,7 +129,8 @@ impl Processor for SpanLogs {
     }
 
     fn process<'a>(&'a self, data: Telemetry<'a>, _now_ns: i64) -> Result<Telemetry<'a>> {
-        let (mut out, has_spans) = (Output::default(), data.signal.forms_traces());
+        let mut out = Output::default();
+        let has_spans = data.signal.forms_traces();
         for mut group in data.resources.into_iter().filter(|_| has_spans) {
             let mut process = Pairs::new();
             let service = attribute(group.resource.attributes(), b"service.name").cloned();

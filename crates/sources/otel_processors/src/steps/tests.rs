@@ -375,14 +375,15 @@ fn totals_of_deltas_belong_to_a_tenant_and_expire() {
     let processor =
         parse("deltatocumulative", &json!({"max_streams": 2}), &pods::PodTable::default()).unwrap();
     let add = |tenant: &str, second: i64| {
-        let (mut metric, mut point) = (Record::new(&METRIC), Record::new(&POINTS[0]));
+        let mut metric = Record::new(&METRIC);
+        let mut point = Record::new(&POINTS[0]);
         point.set_field(TIME, Some(FieldContent::Fixed64(second as u64)));
         Number::Int(5).set(&mut point);
         metric.set_inner_number(SUM);
         metric.set_inner_field(2, 1);
         metric.put_inner(vec![point], true);
-        let (tenant, request) =
-            (Tenant::try_from(tenant.to_owned()).unwrap(), data(Signal::Sample, &[], vec![metric]));
+        let tenant = Tenant::try_from(tenant.to_owned()).unwrap();
+        let request = data(Signal::Sample, &[], vec![metric]);
         let mut out = processor.process_for(Some(&tenant), request, second * base::unit::SECOND_NS).unwrap();
         Number::of(&mut out.resources.first_mut()?.scopes[0].items[0].take_inner()[0]).map(Number::as_float)
     };

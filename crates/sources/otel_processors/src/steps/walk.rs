@@ -29,7 +29,8 @@ pub fn retain<'a>(
             continue;
         }
         for scope_group in &mut group.scopes {
-            let (scope, items) = (&mut scope_group.scope, &mut scope_group.items);
+            let scope = &mut scope_group.scope;
+            let items = &mut scope_group.items;
             match context {
                 Context::Scope => {
                     if !walk
@@ -42,7 +43,8 @@ pub fn retain<'a>(
                     let mut open = VecDeque::from(std::mem::take(items));
                     while let Some(mut item) = open.pop_front() {
                         let (is_kept, added) = {
-                            let (scope, item) = (Some(&mut *scope), Some(&mut item));
+                            let scope = Some(&mut *scope);
+                            let item = Some(&mut item);
                             let mut ctx = EvalContext { scope, item, ..EvalContext::new(resource, now_ns) };
                             (walk.keeps(&mut ctx), std::mem::take(&mut ctx.added))
                         };
@@ -61,7 +63,8 @@ pub fn retain<'a>(
                             ..EvalContext::new(resource, now_ns)
                         })
                     });
-                    let (is_empty, has_changed) = (records.is_empty(), records.len() < count);
+                    let is_empty = records.is_empty();
+                    let has_changed = records.len() < count;
                     item.put_inner(records, has_changed);
                     // Drop a metric that has lost all its data points.
                     !(has_changed && is_empty && context == Context::DataPoint)

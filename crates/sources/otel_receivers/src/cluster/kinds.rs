@@ -200,7 +200,8 @@ impl Kind {
     }
 
     pub fn measure(&self, object: &Value, node_metrics: &NodeMetrics) -> Vec<Resource> {
-        let (mut own, mut resources) = (self.identify(object), Vec::new());
+        let mut own = self.identify(object);
+        let mut resources = Vec::new();
         for (metric, _, pointer, reading) in self.fields {
             reading.add(&mut own, metric, at(object, pointer));
         }
@@ -358,8 +359,9 @@ impl NodeMetrics {
 
 /// The name of a metric with `name` in snake case, such as `k8s.node.condition_pid_pressure` for `PIDPressure`.
 fn node_metric(family: &str, name: &str) -> String {
-    let (mut metric, mut previous, mut letters) =
-        (format!("k8s.node.{family}_"), '_', name.chars().peekable());
+    let mut metric = format!("k8s.node.{family}_");
+    let mut previous = '_';
+    let mut letters = name.chars().peekable();
     while let Some(letter) = letters.next() {
         let begins_word = letter.is_uppercase()
             && (previous.is_lowercase() || letters.peek().is_some_and(|next| next.is_lowercase()));

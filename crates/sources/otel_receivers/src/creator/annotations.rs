@@ -37,8 +37,8 @@ pub struct Discovery {
 
 impl Discovery {
     pub fn read(keys: &Keys, signals: &[&'static str]) -> Option<Self> {
-        let (ignored, defaults) =
-            (keys.texts("ignore_receivers"), keys.read("default_annotations").unwrap_or_default());
+        let ignored = keys.texts("ignore_receivers");
+        let defaults = keys.read("default_annotations").unwrap_or_default();
         keys.flag("enabled")?.then(|| Self { signals: signals.to_vec(), ignored, defaults })
     }
 

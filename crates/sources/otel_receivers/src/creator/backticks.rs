@@ -52,7 +52,9 @@ fn replace_texts(value: &mut Value, key: &str, replace: &dyn Fn(&str, &str) -> R
 /// Replaces the expressions in `text` with their values. If the whole text is one expression, the result
 /// keeps that expression's type; otherwise it is a string. A backslash escapes a backtick.
 pub fn expand_text(text: &str, evaluate: Evaluate<'_>) -> Result<Value> {
-    let (mut parts, mut current, mut is_expression) = (Vec::new(), String::new(), false);
+    let mut parts = Vec::new();
+    let mut current = String::new();
+    let mut is_expression = false;
     let mut letters = text.chars().peekable();
     while let Some(letter) = letters.next() {
         match letter {

@@ -25,8 +25,8 @@ pub struct Observer {
 
 impl Observer {
     pub fn read(keys: &Keys) -> Self {
-        let (node, namespaces) =
-            (keys.text("node").filter(|node| !node.is_empty()), keys.texts("namespaces"));
+        let node = keys.text("node").filter(|node| !node.is_empty());
+        let namespaces = keys.texts("namespaces");
         let kinds: [(_, _, Endpoints); 3] = [
             ("pods", Some("spec.nodeName"), of_pod),
             ("nodes", Some("metadata.name"), of_node),
@@ -84,14 +84,16 @@ pub fn of_pod(pod: &Value) -> Vec<(String, Value)> {
     let host = text(&pod["status"]["podIP"]);
     let mut endpoints = vec![endpoint(pod, "", "pod", host, metadata(pod))];
     for spec in items(&pod["spec"]["containers"]) {
-        let (name, status) = (text(&spec["name"]), named(&pod["status"]["containerStatuses"], &spec["name"]));
+        let name = text(&spec["name"]);
+        let status = named(&pod["status"]["containerStatuses"], &spec["name"]);
         if status["state"]["running"].is_null() {
             continue;
         }
         let container = json!({"pod": metadata(pod), "container_name": name, "container_id": container_id(status), "container_image": spec["image"]});
         for port in items(&spec["ports"]) {
-            let (mut variables, name, number) =
-                (container.clone(), text(&port["name"]), &port["containerPort"]);
+            let mut variables = container.clone();
+            let name = text(&port["name"]);
+            let number = &port["containerPort"];
             variables["name"] = name.into();
             variables["port"] = number.clone();
             variables["transport"] = port["protocol"].clone();
@@ -103,7 +105,8 @@ pub fn of_pod(pod: &Value) -> Vec<(String, Value)> {
 }
 
 fn of_node(node: &Value) -> Vec<(String, Value)> {
-    let (mut variables, mut host) = (metadata(node), None);
+    let mut variables = metadata(node);
+    let mut host = None;
     for (kind, name) in ADDRESSES {
         let address = items(&node["status"]["addresses"])
             .iter()

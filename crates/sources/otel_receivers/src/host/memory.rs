@@ -54,7 +54,8 @@ pub fn memory(host: &Host, Scrape { system, .. }: &mut Scrape) -> Result<()> {
     ] {
         system.int(metric, &[], get(name));
     }
-    let (total, free) = (get("HugePages_Total"), get("HugePages_Free"));
+    let total = get("HugePages_Total");
+    let free = get("HugePages_Free");
     for (state, pages) in [("free", free), ("used", total - free)] {
         system.int("system.memory.linux.hugepages.usage", &[state], pages);
         system.double("system.memory.linux.hugepages.utilization", &[state], ratio(pages, total));

@@ -38,7 +38,8 @@ const STATES: [&str; 12] = [
 
 pub fn network(keys: &Keys, catalog: &mut Catalog) -> Measure {
     let filter = Filter::read(keys, "", "interfaces");
-    let (wants_connections, wants_conntrack) = (catalog.wants("connections"), catalog.wants("conntrack"));
+    let wants_connections = catalog.wants("connections");
+    let wants_conntrack = catalog.wants("conntrack");
     Box::new(move |host, Scrape { system, .. }| {
         let text = host.read("net/dev")?;
         let devices = text.lines().filter_map(|line| line.trim_start().rsplit_once(':'));

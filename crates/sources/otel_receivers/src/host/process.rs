@@ -50,7 +50,9 @@ const CPU_TIMES: [(&str, usize); 3] = [("user", 11), ("system", 12), ("wait", 39
 type Stat = [i64; 40];
 
 pub fn processes(host: &Host, Scrape { system, .. }: &mut Scrape) -> Result<()> {
-    let (stat, pids, mut counts) = (host.read("stat")?, host.numbered("")?, BTreeMap::new());
+    let stat = host.read("stat")?;
+    let pids = host.numbered("")?;
+    let mut counts = BTreeMap::new();
     for text in pids.iter().filter_map(|pid| host.read(&format!("{pid}/stat")).ok()) {
         let status = match text.rsplit_once(") ").and_then(|(_, rest)| rest.chars().next()) {
             // The numbers of running and blocked processes are taken from `/proc/stat` below.
@@ -114,7 +116,8 @@ pub fn process(keys: &Keys, catalog: &mut Catalog) -> Measure {
 
 impl ProcessScraper {
     fn scrape(&mut self, host: &Host, scrape: &mut Scrape) -> Result<()> {
-        let (cpus, memory_bytes) = (host.logical_cpus()?, field(&host.read("meminfo")?, "MemTotal"));
+        let cpus = host.logical_cpus()?;
+        let memory_bytes = field(&host.read("meminfo")?, "MemTotal");
         let users = read(Path::new("/etc/passwd")).unwrap_or_default();
         let previous = std::mem::take(&mut self.previous);
         for pid in host.numbered("")? {
@@ -168,7 +171,8 @@ impl ProcessScraper {
     fn identify(&mut self, host: &Host, pid: i64, status: &str, users: &str) -> Option<Resource> {
         let line = self.checked("name", host.read(&format!("{pid}/cmdline")))?;
         let command = line.split('\0').next().unwrap_or_default();
-        let (short, long) = (field_text(status, "Name"), command.rsplit('/').next().unwrap_or_default());
+        let short = field_text(status, "Name");
+        let long = command.rsplit('/').next().unwrap_or_default();
         // If the kernel may have truncated the name, the command's file name has the full one.
         let name = if short.len() >= NAME_BYTES_MAX && long.starts_with(short) { long } else { short };
         if !self.filter.accepts(name) {
@@ -219,7 +223,8 @@ impl ProcessScraper {
         if self.wants_switches
             && let Ok(threads) = host.numbered(&format!("{pid}/task"))
         {
-            let (mut voluntary, mut involuntary) = (0_i64, 0_i64);
+            let mut voluntary = 0_i64;
+            let mut involuntary = 0_i64;
             for status in threads.iter().filter_map(|id| host.read(&format!("{pid}/task/{id}/status")).ok()) {
                 voluntary = voluntary.saturating_add(field(&status, "voluntary_ctxt_switches"));
                 involuntary = involuntary.saturating_add(field(&status, "nonvoluntary_ctxt_switches"));

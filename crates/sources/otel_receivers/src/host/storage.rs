@@ -33,8 +33,8 @@ pub fn disk(keys: &Keys, _: &mut Catalog) -> Measure {
             // After the device's numbers and name, `diskstats` has four counters for reads and four for
             // writes (operations, merges, sectors, milliseconds). They are followed by the pending
             // operations, the busy time and the weighted time.
-            let (device, [_, _, _, counts @ ..]) =
-                (line.split_ascii_whitespace().nth(2).unwrap_or_default(), numbers::<14>(line));
+            let device = line.split_ascii_whitespace().nth(2).unwrap_or_default();
+            let [_, _, _, counts @ ..] = numbers::<14>(line);
             if counts == [0; 11] || !filter.accepts(device) {
                 continue;
             }
@@ -66,7 +66,9 @@ pub fn filesystem(keys: &Keys, _: &mut Catalog) -> Measure {
         // The lines of virtual file systems begin with `nodev`.
         let is_physical = |kind: &str| kind == "zfs" || kinds.lines().any(|line| line.trim() == kind);
         // `names` caches the device name for each device number. `seen` removes duplicate mounts.
-        let (mut names, mut seen, mut result) = (BTreeMap::new(), BTreeSet::new(), Ok(()));
+        let mut names = BTreeMap::new();
+        let mut seen = BTreeSet::new();
+        let mut result = Ok(());
         for mount in
             table.lines().filter_map(Mount::parse).filter(|mount| wants_all || is_physical(mount.kind))
         {

@@ -112,7 +112,8 @@ pub fn measure(
     metadata: &Metadata,
     now_ns: i64,
 ) -> Vec<Resource> {
-    let (mut resources, wants) = (Vec::new(), |group| selection.groups.contains(&group));
+    let mut resources = Vec::new();
+    let wants = |group| selection.groups.contains(&group);
     if wants("node") {
         let stats = &summary["node"];
         let mut node = usage("k8s.node.", stats, "fs", now_ns);
@@ -127,7 +128,8 @@ pub fn measure(
         resources.iter_mut().for_each(|resource| resource.set("k8s.node.name", text(&stats["nodeName"])));
     }
     for stats in items(&summary["pods"]) {
-        let (first, reference) = (resources.len(), &stats["podRef"]);
+        let first = resources.len();
+        let reference = &stats["podRef"];
         let object = items(&pods["items"])
             .iter()
             .find(|pod| pod["metadata"]["uid"] == reference["uid"])
@@ -189,7 +191,8 @@ fn container(
     metadata: &Metadata,
     now_ns: i64,
 ) -> Option<Resource> {
-    let (mut container, name) = (usage("container.", stats, "rootfs", now_ns), &stats["name"]);
+    let mut container = usage("container.", stats, "rootfs", now_ns);
+    let name = &stats["name"];
     container.set("k8s.container.name", text(name));
     if selection.has_container_id {
         let ids = ["containerStatuses", "initContainerStatuses"]

@@ -61,8 +61,8 @@ fn change(kind: &str, version: &str) -> Value {
 
 #[tokio::test]
 async fn excluded_changes_and_bookmarks_only_advance_the_version() {
-    let (output, messages) =
-        (Recorder::default(), [change("ADDED", "2"), change("DELETED", "3"), change("BOOKMARK", "4")]);
+    let output = Recorder::default();
+    let messages = [change("ADDED", "2"), change("DELETED", "3"), change("BOOKMARK", "4")];
     assert_eq!(watch(&messages, &output).await.as_deref(), Some("4"));
     assert_eq!(output.position("").as_deref(), Some("4"));
     assert_eq!(otel_processors::Telemetry::decode(Signal::Line, &output.bodies.lock()).unwrap().len(), 1);

@@ -139,7 +139,8 @@ impl AnswerConditions {
     /// `is_open_ended` means that the body ends when the connection closes. A missing TLS `close_notify` is
     /// then not an error.
     async fn read(&self, mut body: Incoming, is_open_ended: bool, length: &mut u64) -> Result<Vec<u8>> {
-        let (mut kept, max) = (Vec::new(), self.body_bytes_max);
+        let mut kept = Vec::new();
+        let max = self.body_bytes_max;
         let too_long =
             || Error::unavailable(format!("the body is longer than {max} bytes; raise body_size_limit"));
         while let Some(frame) = body.frame().await {
@@ -157,7 +158,8 @@ impl AnswerConditions {
             }
         }
         // Decompress up to one byte more than the limit, to detect a body that exceeds it.
-        let (mut plain, beyond) = (Vec::new(), max.saturating_add(1));
+        let mut plain = Vec::new();
+        let beyond = max.saturating_add(1);
         let read = match self.compression {
             Compression::None => return Ok(kept),
             Compression::Gzip => MultiGzDecoder::new(&kept[..]).take(beyond).read_to_end(&mut plain),

@@ -31,7 +31,8 @@ pub async fn exchange(
     has_http2: bool,
     request: Request<Full<Bytes>>,
 ) -> Result<(Response<Incoming>, Connection)> {
-    let (stream, mut connection) = (TokioIo::new(RequestFirst::new(stream)), Connection::new());
+    let stream = TokioIo::new(RequestFirst::new(stream));
+    let mut connection = Connection::new();
     // Errors of the connection reach the request, too.
     let response = if has_http2 {
         let (mut sender, work) =
@@ -66,7 +67,8 @@ pub struct Proxies {
 
 impl Proxies {
     pub fn new(options: &ClientOptions, tls: &TlsClientConfig) -> Result<Self> {
-        let (choice, tls) = (network::proxy::Proxies::new(options)?, Tls::new(tls, &[])?);
+        let choice = network::proxy::Proxies::new(options)?;
+        let tls = Tls::new(tls, &[])?;
         Ok(Self { choice, tls, connect_headers: options.proxy_connect_header.clone() })
     }
 
@@ -123,8 +125,8 @@ impl HttpProbe {
         proxy: Option<&Intercept>,
         report: &mut Report,
     ) -> Result<Stream> {
-        let (host, port) =
-            (hop.url.host_str().unwrap_or_default(), hop.url.port_or_known_default().unwrap_or(80));
+        let host = hop.url.host_str().unwrap_or_default();
+        let port = hop.url.port_or_known_default().unwrap_or(80);
         let has_tls_proxy = proxy.is_some_and(|proxy| proxy.uri().scheme_str() == Some("https"));
         let proxy_port = if has_tls_proxy { 443 } else { 80 };
         let (peer, peer_port, known) = match proxy.map(Intercept::uri) {

@@ -15,12 +15,15 @@ fn simulate(min_seconds: i64, mut target: impl FnMut(i64) -> Vec<(&'static str, 
         min_interval: Period::seconds(min_seconds),
         ..Default::default()
     };
-    let (settings, mut adaptation) =
-        (AdaptiveSettings::new(&config).unwrap().unwrap(), Adaptation::default());
+    let settings = AdaptiveSettings::new(&config).unwrap().unwrap();
+    let mut adaptation = Adaptation::default();
     let builder = || BatchBuilder::new(Tenant::single(), Signal::Sample, 0);
-    let (mut all, mut written, mut now_ns) = (History::new(), History::new(), 0);
+    let mut all = History::new();
+    let mut written = History::new();
+    let mut now_ns = 0;
     while now_ns < 3600 * SECOND_NS {
-        let (mut scraped, mut out) = (builder(), builder());
+        let mut scraped = builder();
+        let mut out = builder();
         for (name, value) in target(now_ns / SECOND_NS) {
             scraped.add_row(RowRef { ts_ns: now_ns, body: &float_body(value), metadata: LabelsRef::EMPTY });
             scraped.end_stream(Labels::from_pairs([("__name__", name)]).as_ref());

@@ -6,7 +6,9 @@ fn a_job_is_empty_only_if_no_agent_has_a_target() {
         pools: vec![ScrapePool { up, dropped, empty_reason: reason.to_owned(), ..ScrapePool::default() }],
         ..TargetList::default()
     };
-    let (none, dropped, some) = (list(0, 0, "selector"), list(0, 2, "port"), list(1, 0, ""));
+    let none = list(0, 0, "selector");
+    let dropped = list(0, 2, "port");
+    let some = list(1, 0, "");
     for (a, b, reason) in [(&none, &none, "selector"), (&none, &dropped, "port"), (&dropped, &some, "")] {
         for lists in [[a, b], [b, a]] {
             assert_eq!(merge(lists, &TargetFilter::default()).pools[0].empty_reason, reason);

@@ -192,7 +192,8 @@ impl Source<'_> {
         if fields.take("filter_running") != false {
             rules.add("drop", &[&meta("pod_phase")], "(Failed|Succeeded)", "", "$1");
         }
-        let (port, target_port) = (fields.text("port"), fields.take("target_port"));
+        let port = fields.text("port");
+        let target_port = fields.take("target_port");
         // `role` is the discovery role, and `owner` the kind of object whose label `job_label` names.
         let (role, owner) = match (self.kind, fields.text("service_discovery_role")) {
             (MonitorKind::Pod, _) => ("pod".to_owned(), "pod"),
@@ -237,8 +238,8 @@ impl Source<'_> {
     /// The job for a Probe. It scrapes the prober, and passes each static address or ingress URL as the
     /// `target` parameter.
     fn probe(&self, name: String, mut fields: Fields) -> Result<ScrapeConfig> {
-        let (mut prober, mut targets) =
-            (Fields::of(fields.take("prober")), Fields::of(fields.take("targets")));
+        let mut prober = Fields::of(fields.take("prober"));
+        let mut targets = Fields::of(fields.take("targets"));
         let address = prober.text("url");
         if address.is_empty() {
             return Err(Error::invalid(
@@ -252,7 +253,8 @@ impl Source<'_> {
         let mut params: Map<String, Value> = params.collect();
         params.extend(fields.0.remove("module").map(|module| ("module".to_owned(), json!([module]))));
         fields.0.insert("params".to_owned(), params.into());
-        let (mut rules, mut discovery) = (Rules::new(), Vec::new());
+        let mut rules = Rules::new();
+        let mut discovery = Vec::new();
         rules.set("job", &fields.text("job_name"));
         let mut own = match (targets.take("static_config"), targets.take("ingress")) {
             (Value::Null, Value::Null) => {
@@ -325,7 +327,8 @@ impl Source<'_> {
             |(key, value)| LabelRequirement { key, operator: "In".to_owned(), values: vec![text(&value)] };
         discovery.match_expressions = labels.map(equal).collect();
         for mut requirement in selector.list("match_expressions").into_iter().map(Fields::of) {
-            let (key, operator) = (requirement.text("key"), requirement.text("operator"));
+            let key = requirement.text("key");
+            let operator = requirement.text("operator");
             let values = requirement.list("values").iter().map(text).collect();
             discovery.match_expressions.push(LabelRequirement { key, operator, values });
         }

@@ -64,7 +64,8 @@ impl Scraper {
     /// empty. Also returns a warning for each node whose targets are missing.
     pub fn descriptions<'a>(&'a self, metric: &'a str) -> BoxFuture<'a, (Vec<DescribedTarget>, Vec<String>)> {
         Box::pin(async move {
-            let (mut targets, mut warnings) = (self.own_descriptions(metric), Vec::new());
+            let mut targets = self.own_descriptions(metric);
+            let mut warnings = Vec::new();
             let message = Message::Descriptions { metric: metric.to_owned() };
             for answer in self.ask_all::<Vec<DescribedTarget>>(&message).await {
                 match answer {

@@ -105,7 +105,8 @@ async fn wait_for(mut is_reached: impl FnMut() -> bool) {
 async fn a_target_is_scraped_until_it_is_removed() {
     let address = exporter("# HELP a Letters.\na 5\n").await;
     let collected = Arc::new(CollectedScrapes::default());
-    let (scraper, global) = (scraper(&collected), GlobalConfig::default());
+    let scraper = scraper(&collected);
+    let global = GlobalConfig::default();
     scraper.apply(&global, &[job("x", &address)]).unwrap();
     let value = |name: &str| collected.values.lock().get(name).copied();
     wait_for(|| value("up") == Some(Some(1.0)) && value("a") == Some(Some(5.0))).await;

@@ -193,7 +193,8 @@ async fn each_target_has_one_scraper_and_each_node_about_a_third() {
     cluster.run(15).await;
     cluster.world.requests.store(0, Relaxed);
     cluster.run(30).await;
-    let (counts, requests) = (cluster.owned_counts(), cluster.world.requests.load(Relaxed));
+    let counts = cluster.owned_counts();
+    let requests = cluster.world.requests.load(Relaxed);
     assert!(counts.iter().all(|count| (75..=126).contains(count)), "{counts:?}");
     assert_eq!((counts.iter().sum::<usize>(), requests), (300, 600));
 

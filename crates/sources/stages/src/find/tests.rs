@@ -169,7 +169,8 @@ proptest! {
 
     #[test]
     fn the_entries_of_an_old_file_are_the_log_calls(calls in calls()) {
-        let (written, mut reader) = (written(&calls), Reader::of_file());
+        let written = written(&calls);
+        let mut reader = Reader::of_file();
         reader.read(START_NS + 2 * HOUR_NS, &texts(&written).join("\n"), LineAge::Old);
         let found = reader.finish();
         prop_assert_eq!(texts(&found), texts(&written));
@@ -186,7 +187,8 @@ proptest! {
         form in select(&TIMED_CALLS[..8]),
         age_ns in select(vec![0, 40 * MINUTE_NS, 100 * 24 * HOUR_NS, -HOUR_NS]),
     ) {
-        let (mut changed, at) = (written(&calls), at.index(calls.len()));
+        let mut changed = written(&calls);
+        let at = at.index(calls.len());
         let ts_ns = calls[at].ts_ns;
         changed.insert(at, (ts_ns, Call { form, message: "inserted", ts_ns }.text_at(ts_ns - age_ns)));
         let mut found = read_live(changed);
@@ -204,7 +206,8 @@ proptest! {
 
     #[test]
     fn a_container_keeps_its_calls_and_times(calls in calls()) {
-        let (written, mut reader) = (written(&calls), Reader::of_container());
+        let written = written(&calls);
+        let mut reader = Reader::of_container();
         let lines = written.iter().flat_map(|(ts_ns, text)| text.lines().map(|line| cri(*ts_ns, "stderr", line)));
         reader.read(START_NS + 2 * HOUR_NS, &lines.collect::<String>(), LineAge::Old);
         prop_assert_eq!(reader.finish(), written);
@@ -212,7 +215,8 @@ proptest! {
 
     #[test]
     fn lines_that_were_stamped_seconds_apart_are_never_joined(calls in calls()) {
-        let (written, mut reader) = (written(&calls), Reader::of_container());
+        let written = written(&calls);
+        let mut reader = Reader::of_container();
         let lines: Vec<&str> = written.iter().flat_map(|(_, text)| text.lines()).filter(|line| !line.is_empty()).collect();
         let stamped = (0..).zip(&lines).map(|(at, line)| cri(START_NS + at * 2 * SECOND_NS, "stdout", line));
         reader.read(START_NS + HOUR_NS, &stamped.collect::<String>(), LineAge::Old);
@@ -223,7 +227,8 @@ proptest! {
     /// A restart reads the file again from the first held line, so no released entry may have a line behind that.
     #[test]
     fn standard_output_splits_no_trace(calls in calls(), every in 1..4_usize) {
-        let (mut errors, mut reader) = (written(&calls), Reader::of_container());
+        let mut errors = written(&calls);
+        let mut reader = Reader::of_container();
         errors.retain(|(_, text)| text.contains(['\t', '^']) || text.contains("Traceback"));
         errors.retain(|(_, text)| !text.contains("SEVERE"));
         let lines = errors.iter().flat_map(|(ts_ns, text)| text.lines().map(move |line| (*ts_ns, line)));
@@ -263,7 +268,8 @@ fn a_trace_stays_with_an_error_line_but_not_with_an_ordinary_one() {
 
 #[test]
 fn blank_lines_are_no_entries() {
-    let (mut reader, decisions) = (Reader::of_file(), Arc::<SourceDecisions>::default());
+    let mut reader = Reader::of_file();
+    let decisions = Arc::<SourceDecisions>::default();
     reader.pipeline.decide_for(decisions.clone());
     reader.read(START_NS, "\n{\"a\":1}\n\n{\"a\":2}\n \nINFO x\n\n", LineAge::Live);
     assert_eq!((decisions.left_out.get(), decisions.joined.get()), (3, 1));
@@ -272,7 +278,8 @@ fn blank_lines_are_no_entries() {
 
 /// The age in minutes of each entry of `text`, and their time format.
 fn ages(text: &str, age: LineAge) -> (Vec<i64>, Option<String>) {
-    let (mut reader, decisions) = (Reader::of_file(), Arc::<SourceDecisions>::default());
+    let mut reader = Reader::of_file();
+    let decisions = Arc::<SourceDecisions>::default();
     reader.pipeline.decide_for(decisions.clone());
     reader.read(START_NS, text, age);
     (

@@ -53,7 +53,8 @@ impl SourceTimes {
 
     /// Sets the timestamp of `entry`, which so far holds the time at which it was read.
     pub fn set_time(&mut self, entry: &mut Entry) {
-        let (line, now_ns) = (entry.line.as_bytes(), entry.ts_ns);
+        let line = entry.line.as_bytes();
+        let now_ns = entry.ts_ns;
         let (ts_ns, origin) = match self.age {
             LineAge::Live => self.times.of_live_line(line, now_ns),
             LineAge::Old | LineAge::Processed => self.times.of_old_line(line, now_ns),
@@ -67,8 +68,8 @@ impl SourceTimes {
         if let TimeOrigin::Replaced { ahead_ns } = origin
             && !std::mem::replace(&mut self.has_warned_of_replacement, true)
         {
-            let (file, side) =
-                (entry.labels.get("filename"), if ahead_ns > 0 { "ahead of" } else { "behind" });
+            let file = entry.labels.get("filename");
+            let side = if ahead_ns > 0 { "ahead of" } else { "behind" };
             tracing::warn!(
                 file,
                 "timestamps of a log are {side} the clock, so its lines get the time of reading; {FIX}"
@@ -77,7 +78,8 @@ impl SourceTimes {
         let lag_ns = now_ns.saturating_sub(ts_ns);
         if lag_ns > LAG_NS_MAX && !self.has_warned_of_lag && self.is_lag_steady(lag_ns, now_ns) {
             self.has_warned_of_lag = true;
-            let (file, lag) = (entry.labels.get("filename"), Period(lag_ns / MINUTE_NS * MINUTE_NS));
+            let file = entry.labels.get("filename");
+            let lag = Period(lag_ns / MINUTE_NS * MINUTE_NS);
             tracing::warn!(file, %lag, "new lines of a log have old timestamps, so alerts may miss them; {FIX}");
         }
     }

@@ -145,7 +145,8 @@ impl Header {
         if !self.pattern.is_match(&line) {
             return false;
         }
-        let (mut operators, mut parsed) = (self.operators.lock(), Vec::new());
+        let mut operators = self.operators.lock();
+        let mut parsed = Vec::new();
         operators.process(LogRecord { body: text(line), ..LogRecord::default() }, (), now_ns, &mut parsed);
         operators.flush(|()| true, now_ns, &mut parsed);
         for pair in parsed.into_iter().flat_map(|(record, ())| record.attributes) {
@@ -170,7 +171,8 @@ fn name_of(path: &Path) -> Option<String> {
 
 /// Looks up the name of a user or group. An unknown one is called by its number.
 fn account(table: &str, id: u32) -> String {
-    let (table, id) = (std::fs::read_to_string(table).unwrap_or_default(), id.to_string());
+    let table = std::fs::read_to_string(table).unwrap_or_default();
+    let id = id.to_string();
     let line = table.lines().find(|line| line.split(':').nth(2) == Some(&id));
     line.and_then(|line| line.split(':').next()).map_or(id, str::to_owned)
 }

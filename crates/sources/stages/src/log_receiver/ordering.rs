@@ -36,7 +36,8 @@ enum SortKey {
 
 impl Ordering {
     pub(super) fn new(keys: &Keys) -> Option<Self> {
-        let (name, group_by) = (regex(keys, "regex", ""), regex(keys, "group_by", ""));
+        let name = regex(keys, "regex", "");
+        let group_by = regex(keys, "group_by", "");
         let top_n = keys.read::<usize>("top_n").unwrap_or(1).max(1);
         let rules: Vec<Rule> =
             keys.items("sort_by").iter().map(|rule| Rule::new(rule, name.as_ref())).collect();

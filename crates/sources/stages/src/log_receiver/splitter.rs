@@ -113,7 +113,8 @@ impl Splitter {
         let input = if encoding.is_some_and(Encoding::is_utf16) { &input[..input.len() & !1] } else { input };
         let decoded = encoding.map(|encoding| encoding.decode(input));
         let mut text = decoded.as_ref().map_or(input, |text| text.as_bytes());
-        let (mut tokens, mut start) = (Vec::new(), 0);
+        let mut tokens = Vec::new();
+        let mut start = 0;
         while !text.is_empty() && tokens.len() < TOKENS_MAX {
             let is_dropped = state.is_in_truncated_record;
             let unmarked = text.strip_prefix("\u{feff}".as_bytes()).unwrap_or(text);
@@ -217,7 +218,8 @@ fn encoded_length(text: &[u8], input: &[u8], encoding: Encoding) -> usize {
         return text.len();
     }
     // Encoding the text again would not restore invalid bytes, so search for the shortest input that yields it.
-    let (mut low, mut high) = (0, input.len().min(4 * text.len()));
+    let mut low = 0;
+    let mut high = input.len().min(4 * text.len());
     while low < high {
         let middle = low.midpoint(high);
         if encoding.decode(&input[..middle]).as_bytes().starts_with(text) {

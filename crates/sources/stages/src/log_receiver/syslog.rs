@@ -58,7 +58,8 @@ impl SyslogInput {
             Some(address) => port.listen_address = address,
             None => section.refuse("listen_address", "an address such as 0.0.0.0:514 is required"),
         }
-        let (mut splitter, mut connections_max) = (Splitter::new(&section), None);
+        let mut splitter = Splitter::new(&section);
+        let mut connections_max = None;
         if is_tcp {
             port.tls_config = tls(&section.section("tls"));
             let timeout = section.read::<Period>("connection_idle_timeout").filter(|timeout| timeout.0 > 0);

@@ -7,7 +7,9 @@ fn refusal(job: Value) -> String {
 
 /// Splits `input`, which arrives in pieces of `step` bytes.
 fn bodies(splitter: &Splitter, input: &[u8], step: usize) -> Vec<String> {
-    let (mut bodies, mut buffer, mut state) = (Vec::new(), Vec::new(), SplitState::default());
+    let mut bodies = Vec::new();
+    let mut buffer = Vec::new();
+    let mut state = SplitState::default();
     for piece in input.chunks(step).chain([&[][..]]) {
         buffer.extend(piece);
         let (tokens, used) = splitter.split(&buffer, splitter.encoding, piece.is_empty(), &mut state);

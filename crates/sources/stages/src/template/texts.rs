@@ -108,10 +108,12 @@ fn regex_find_all<'a>(context: &mut Context<'_, 'a>, args: &[Value<'a>]) -> Resu
 
 /// Splits like Go's `Regexp.Split`, where an empty match at the start or the end of the text makes no empty part.
 fn regex_split<'a>(context: &mut Context<'_, 'a>, args: &[Value<'a>]) -> Result<Value<'a>> {
-    let (whole, parts_max) = (text(args, 1).as_bytes(), limit(int(args, 2)));
+    let whole = text(args, 1).as_bytes();
+    let parts_max = limit(int(args, 2));
     let separators = context.regexes.get(text(args, 0))?.find_all(whole);
     let separators = separators.filter(|found| found.end() > 0 && found.start() < whole.len());
-    let (mut parts, mut start) = (Vec::new(), 0);
+    let mut parts = Vec::new();
+    let mut start = 0;
     for separator in separators.take(parts_max.saturating_sub(1)) {
         parts.push(&whole[start..separator.start()]);
         start = separator.end();
@@ -140,7 +142,8 @@ fn base_name(path: &str) -> &str {
 
 /// Removes `.`, `..` and repeated slashes without looking at the disk.
 fn clean(path: &str) -> String {
-    let (root, mut names) = (if path.starts_with('/') { "/" } else { "" }, Vec::new());
+    let root = if path.starts_with('/') { "/" } else { "" };
+    let mut names = Vec::new();
     for name in path.split('/') {
         match name {
             "" | "." => {}

@@ -43,7 +43,8 @@ impl Options {
     }
 
     pub fn overridden_by(&self, keys: &Keys) -> Self {
-        let (summary, histogram) = (keys.section("summary_options"), keys.section("histogram_options"));
+        let summary = keys.section("summary_options");
+        let histogram = keys.section("histogram_options");
         summary.allow(&[("buf_cap", FIXED_ERROR)]);
         for key in ["native_histogram_bucket_factor", "native_histogram_max_buckets"] {
             histogram.only(key, &0.into(), CLASSIC);

@@ -19,7 +19,8 @@ fn expected(kind: &str, tag: u8, sent: &[Observation], flushed: i64, now: i64) -
             .collect()
     };
     let row = |suffix: &str, label: &str, value: f64| (format!("{kind}{suffix},k={tag}{label}"), value);
-    let (all, mut recent) = (since(0), since((now / 10 - 4) * 10));
+    let all = since(0);
+    let mut recent = since((now / 10 - 4) * 10);
     let sum = f64::from(all.iter().sum::<i32>());
     let mut rows = vec![row("_sum", "", sum), row("_count", "", all.len() as f64)];
     recent.sort_unstable();
@@ -47,13 +48,15 @@ proptest! {
     fn flushes_match(rounds in prop::collection::vec(
         (1..50_i64, prop::collection::vec((0..5_usize, 0..2_u8, -40..200_i32, 0..3_u32), 0..30)), 1..8,
     )) {
-        let (mut aggregator, mut now) = (Aggregator::new(settings(MAPPINGS)), 0);
+        let mut aggregator = Aggregator::new(settings(MAPPINGS));
+        let mut now = 0;
         let mut twin = BTreeMap::<_, Vec<Observation>>::new();
         for (pause, lines) in rounds {
             let flushed = now;
             for (kind, tag, value, halvings) in lines {
                 now += 1;
-                let (kind, weight) = (["c", "g", "s", "h", "d"][kind], 1 << halvings);
+                let kind = ["c", "g", "s", "h", "d"][kind];
+                let weight = 1 << halvings;
                 let line = format!("{kind}:{value}|{kind}|@{}|#k:{tag}", 1.0 / weight as f64);
                 aggregator.add(line.as_bytes(), now * SECOND_NS);
                 if kind != "c" || value >= 0 {

@@ -66,7 +66,8 @@ pub fn choose(line: &[Point], metric_type: Option<MetricType>, resolution: Resol
 
 /// Whether the values are constant or rise evenly, so that the ends of `line` restore them exactly.
 fn is_straight(line: &[Point]) -> bool {
-    let (first, last) = (&line[0], &line[line.len() - 1]);
+    let first = &line[0];
+    let last = &line[line.len() - 1];
     let is_on_line = |point: &Point| {
         let fraction = (point.position - first.position) as f64 / length(line);
         point.value.to_bits() == (first.value + (last.value - first.value) * fraction).to_bits()
@@ -208,11 +209,13 @@ fn balance(line: &[Point], kept: &[usize], missing: f64, allowed: f64) -> Option
     // can be added only if they lie in different gaps between kept samples.
     let mut candidates: Vec<(usize, f64, usize)> = Vec::new();
     for pair in kept.windows(2) {
-        let (start, end) = (&line[pair[0]], &line[pair[1]]);
+        let start = &line[pair[0]];
+        let end = &line[pair[1]];
         let added = |at: usize| area(start, &line[at]) + area(&line[at], end) - area(start, end);
         candidates.extend((pair[0] + 1..pair[1]).map(|at| (at, added(at), pair[0])));
     }
-    let (mut least, mut best) = (missing.abs(), None);
+    let mut least = missing.abs();
+    let mut best = None;
     for &(at, added, _) in &candidates {
         if (missing - added).abs() < least {
             (least, best) = ((missing - added).abs(), Some((at, added)));

@@ -120,7 +120,8 @@ impl Points {
                 Some(last) => (last.continues, points.keeps[row], before) = (false, true, Content::Isolated),
                 None => {
                     let continues = !is_reset && before.leads_to(&content, kind);
-                    let (ts_ns, position) = (stored.ts_ns, stored.ts_ns);
+                    let ts_ns = stored.ts_ns;
+                    let position = stored.ts_ns;
                     points.samples.push(Point {
                         row,
                         ts_ns,
@@ -148,7 +149,8 @@ impl Points {
     fn count_samples(&mut self, rows: &RowColumns, interval_ns: i64) {
         let segments: Vec<Segment> = rows.rows().filter_map(|row| Segment::of_row(&row)).collect();
         let times_ns: Vec<i64> = self.samples.iter().map(|point| point.ts_ns).collect();
-        let (mut position, mut before) = (0, f64::NAN);
+        let mut position = 0;
+        let mut before = f64::NAN;
         for (point, segment) in self.samples.iter_mut().zip(locate(&segments, &times_ns)) {
             position += 1 + segment.map_or(0, |segment| i64::from(segment.count));
             let stays = |segment: &Segment| {

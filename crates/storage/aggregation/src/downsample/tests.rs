@@ -70,7 +70,8 @@ fn until(samples: &[(i64, f64)], number: i64) -> &[(i64, f64)] {
 fn largest_error(samples: &[(i64, f64)], kept: &[(i64, f64)]) -> f64 {
     let error = |(seconds, value): &(i64, f64)| {
         let next = kept.partition_point(|sample| sample.0 < *seconds).max(1);
-        let (start, end) = (kept[next - 1], kept[next]);
+        let start = kept[next - 1];
+        let end = kept[next];
         let part = (seconds - start.0) as f64 / (end.0 - start.0) as f64;
         (start.1 + (end.1 - start.1) * part - value).abs()
     };
@@ -110,7 +111,8 @@ fn the_average_stays_where_it_is_far_from_the_middle() {
     let values: Vec<f64> = (0..2000).map(|at| f64::from(at * 7919 % 1009).powi(4) / 1e9).collect();
     let samples = every_15_seconds(&values);
     let kept = thinned("queue_length", &samples);
-    let (before, after) = (average(&samples), average(&kept));
+    let before = average(&samples);
+    let after = average(&kept);
     assert!((before - after).abs() < before * 0.05, "{before} became {after}");
 }
 
@@ -152,7 +154,8 @@ fn a_gauge_with_too_many_steps_keeps_its_average() {
     let values: Vec<f64> = (0..960).map(|at| f64::from(at % 12 >= 2) * height(at)).collect();
     let samples = every_15_seconds(&values);
     for name in GAUGE_NAMES {
-        let (before, after) = (average(&samples), average(&downsampled(name, &samples, HOUR_NS)));
+        let before = average(&samples);
+        let after = average(&downsampled(name, &samples, HOUR_NS));
         assert!((before - after).abs() < 0.01, "{name}: {before} became {after}");
     }
     assert!(downsampled("up", &samples, HOUR_NS).len() <= 1 + 4 * 5);
@@ -182,7 +185,8 @@ fn a_gauge_that_never_falls_keeps_its_average() {
     let values: Vec<f64> = (0..240).map(|at| f64::from(at).powi(2)).collect();
     let samples = every_15_seconds(&values);
     for name in GAUGE_NAMES {
-        let (before, after) = (average(&samples), average(&downsampled(name, &samples, HOUR_NS)));
+        let before = average(&samples);
+        let after = average(&downsampled(name, &samples, HOUR_NS));
         assert!((before - after).abs() < before * 0.1, "{name}: {before} became {after}");
     }
 }
@@ -205,7 +209,8 @@ fn a_series_of_unknown_type_keeps_all_its_resets() {
 fn a_histogram_keeps_a_reset_that_only_a_bucket_shows() {
     let mut rows = RowColumnsBuilder::default();
     for at in 0..20 {
-        let (count, slow) = (f64::from(10 * at + 10), f64::from(at % 10));
+        let count = f64::from(10 * at + 10);
+        let slow = f64::from(at % 10);
         let positive = Buckets { spans: vec![(1, 2)], counts: vec![count - slow, slow] };
         let mut body = Vec::new();
         Sample::Histogram(Box::new(Histogram { count, positive, ..Histogram::default() })).encode(&mut body);
@@ -290,7 +295,8 @@ proptest! {
         power in 1..8i32,
     ) {
         let values: Vec<f64> = roots.iter().map(|root| root.powi(power)).collect();
-        let (line, magnitude) = (&every_15_seconds(&values)[..240], values[..240].iter().map(|value| value.abs()).sum::<f64>());
+        let line = &every_15_seconds(&values)[..240];
+        let magnitude = values[..240].iter().map(|value| value.abs()).sum::<f64>();
         let rows = apply("up", rows_of(line), HOUR_NS);
         prop_assert!((average(&floats(&rows)) - average(line)).abs() * 239.0 <= magnitude / 100.0);
         prop_assert_eq!(floats(&apply("up", rows.clone(), HOUR_NS)), floats(&rows));
@@ -336,8 +342,8 @@ fn merged(one: &RowColumns, other: &RowColumns) -> RowColumns {
 
 /// The number of samples that queries see.
 fn count(rows: &RowColumns) -> usize {
-    let (segments, mut times_ns) =
-        (Vec::from_iter(rows.rows().filter_map(|row| Segment::of_row(&row))), rows.ts_ns.clone());
+    let segments = Vec::from_iter(rows.rows().filter_map(|row| Segment::of_row(&row)));
+    let mut times_ns = rows.ts_ns.clone();
     times_ns.dedup();
     let restored = model::segment::locate(&segments, &times_ns).into_iter().flatten();
     times_ns.len() + restored.map(|segment| segment.count as usize).sum::<usize>()

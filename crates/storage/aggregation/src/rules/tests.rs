@@ -3,7 +3,8 @@ use base::unit::Period;
 use model::MatchOp;
 
 fn rule(selector: &str, without: &str, days: i64) -> AggregationRule {
-    let (selector, without) = (selector.to_owned(), vec![without.to_owned()]);
+    let selector = selector.to_owned();
+    let without = vec![without.to_owned()];
     AggregationRule { selector, without, after: Period(days * DAY_NS), ..AggregationRule::default() }
 }
 

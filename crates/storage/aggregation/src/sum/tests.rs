@@ -32,7 +32,8 @@ fn aggregate(
     let mut sum = Sum::new(target, Day(day));
     for (pod, rows) in stored.iter_mut() {
         let stream = Stream::new(labels(name, pod));
-        let (all, mut neighbours) = (encode(rows.clone()), Neighbours::default());
+        let all = encode(rows.clone());
+        let mut neighbours = Neighbours::default();
         neighbours.add(Day(day), &all);
         let read = RowColumns::from_rows(all.rows().filter(|row| Day(day).read_range(0).contains(row.ts_ns)));
         let mut distant = DistantRows::default();
@@ -101,7 +102,8 @@ fn check(original: &RowsBySeries, stored: &RowsBySeries, metric_type: MetricType
         if metric_type == MetricType::Gauge {
             assert_eq!(naive_sum(&before, ts_ns), naive_sum(&after, ts_ns), "at {}", ts_ns - MIDNIGHT_NS);
         } else if !before.iter().any(is_at_midnight) {
-            let (before, after) = (naive_increase(&before, ts_ns), naive_increase(&after, ts_ns));
+            let before = naive_increase(&before, ts_ns);
+            let after = naive_increase(&after, ts_ns);
             assert!((before - after).abs() < 1e-4, "{before} became {after} at {}", ts_ns - MIDNIGHT_NS);
         }
     }
@@ -113,7 +115,8 @@ proptest! {
         gaps_hours in prop::collection::vec(prop_oneof![3 => 1..24i64, 1 => 24..90i64], 2..12),
         is_pinned in prop::collection::vec(prop::bool::weighted(0.2), 50),
     ) {
-        let (mut rows, mut hour) = (Vec::new(), 0);
+        let mut rows = Vec::new();
+        let mut hour = 0;
         for gap_hours in gaps_hours {
             hour += gap_hours;
             let row = |minute: i64| (MIDNIGHT_NS + minute * MINUTE_NS, Sample::Float(minute as f64), Labels::default());
@@ -231,8 +234,8 @@ fn skip_reason(metric_type: MetricType, interval_ns: i64, members: &[&[i64]]) ->
     let mut sum = Sum::new(target, Day(101));
     let added = members.iter().enumerate().try_for_each(|(pod, minutes)| {
         let row = |minute: &i64| (MIDNIGHT_NS + minute * MINUTE_NS, Sample::Float(1.0), Labels::default());
-        let (stream, rows) =
-            (Stream::new(labels("x", &pod.to_string())), encode(minutes.iter().map(row).collect()));
+        let stream = Stream::new(labels("x", &pod.to_string()));
+        let rows = encode(minutes.iter().map(row).collect());
         sum.add(Member {
             stream: &stream,
             rows: &rows,
@@ -249,7 +252,8 @@ fn skip_reason(metric_type: MetricType, interval_ns: i64, members: &[&[i64]]) ->
 fn series_that_would_vanish_between_the_samples_of_their_sum_are_skipped() {
     use MetricType::{Counter, Gauge};
     let steady = Vec::from_iter(1..200);
-    let (hourly, short_lived) = ([17, 77, 137], [17, 18, 19]);
+    let hourly = [17, 77, 137];
+    let short_lived = [17, 18, 19];
     assert_eq!(skip_reason(Gauge, HOUR_NS, &[&hourly]), Some("sparse"));
     assert_eq!(skip_reason(Gauge, HOUR_NS, &[&steady, &hourly]), Some("sparse"));
     assert_eq!(skip_reason(Gauge, HOUR_NS, &[&short_lived]), Some("sparse"));
@@ -273,7 +277,8 @@ fn a_counter_whose_increase_across_midnight_is_lost_is_reported() {
         let mut stored = RowsBySeries::from([("a".to_owned(), read)]);
         aggregate(&mut stored, "hits_total", Some(MetricType::Counter), 100).unwrap();
         stored.get_mut("a").unwrap().extend(later);
-        let (metric_type, evident_type) = (Some(MetricType::Counter), None);
+        let metric_type = Some(MetricType::Counter);
+        let evident_type = None;
         let mut sum = Sum::new(
             Target { labels: labels("hits_total", ""), interval_ns: INTERVAL_NS, metric_type, evident_type },
             Day(101),

@@ -39,7 +39,8 @@ impl CaseGuard {
 
     /// Returns the first component of `path` that exists on disk with a different letter case.
     async fn conflict(&self, path: &Path, intent: Intent) -> Result<Option<String>> {
-        let (directory, path) = (self.directory.clone(), path.to_string());
+        let directory = self.directory.clone();
+        let path = path.to_string();
         let found = base::task::run_blocking(move || find_conflict(directory, &path, intent)).await;
         found.map_err(|error| Error::Generic { store: "directory", source: error.into() })
     }
@@ -125,7 +126,8 @@ impl ObjectStore for CaseGuard {
     }
 
     fn list(&self, prefix: Option<&Path>) -> BoxStream<'static, Result<ObjectMeta>> {
-        let (guard, prefix) = (self.clone(), prefix.cloned());
+        let guard = self.clone();
+        let prefix = prefix.cloned();
         let listing = async move {
             let is_hidden = guard.hides(prefix.as_ref()).await?;
             Ok::<_, Error>(if is_hidden {

@@ -47,7 +47,8 @@ impl Backend {
             return Ok(self.store.list_with_delimiter(below).await?.common_prefixes.into_iter().collect());
         };
         let options = PaginatedListOptions { delimiter: Some("/".into()), ..Default::default() };
-        let (mut listing, mut folders) = (pages.list(directory, options), BTreeSet::new());
+        let mut listing = pages.list(directory, options);
+        let mut folders = BTreeSet::new();
         while let Some(page) = listing.try_next().await? {
             folders.extend(page.common_prefixes);
         }

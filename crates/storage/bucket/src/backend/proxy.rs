@@ -20,7 +20,8 @@ struct ProxyRouter {
 
 impl HttpConnector for ProxyConnector {
     fn connect(&self, options: &ClientOptions) -> object_store::Result<HttpClient> {
-        let (proxies, library) = (Proxies::from_environment(), ReqwestConnector::default());
+        let proxies = Proxies::from_environment();
+        let library = ReqwestConnector::default();
         let Some(any) = proxies.urls().next() else { return library.connect(options) };
         let through = |proxy: &Url| options.clone().with_proxy_url(proxy.as_str());
         // A client ignores the environment only if it has an explicit proxy, so the direct client gets a proxy that excludes all hosts.

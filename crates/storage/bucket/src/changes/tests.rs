@@ -63,7 +63,8 @@ async fn a_node_sees_announced_changes_at_once_and_others_within_minutes() {
 #[tokio::test(start_paused = true)]
 async fn the_only_server_sees_its_own_changes_at_once_and_those_of_commands_after_a_minute() {
     let backend = backend::memory();
-    let (server, command) = (process(&backend, OtherServers::None), process(&backend, OtherServers::Unknown));
+    let server = process(&backend, OtherServers::None);
+    let command = process(&backend, OtherServers::Unknown);
     assert_eq!(server.version().await, 0);
     server.replace(0).await;
     assert_eq!(server.version().await, 1);

@@ -130,7 +130,8 @@ impl CacheFiles {
 
     /// Opens the file of `key`. The caller holds its lock.
     fn read_header(&self, key: PageKey) -> io::Result<(File, Option<Header>)> {
-        let (mut file, mut header) = (File::open(self.path(key))?, [0; HEADER_BYTES]);
+        let mut file = File::open(self.path(key))?;
+        let mut header = [0; HEADER_BYTES];
         let length = file.read(&mut header)?;
         Ok((file, header.get(..length).and_then(Header::decode)))
     }
@@ -138,7 +139,8 @@ impl CacheFiles {
     /// Adds the chunks in `bytes`, which begin at the offset `start` of the page, to its file. Evicts other files when the budget is
     /// exceeded. A disk error is logged.
     pub fn write(&self, key: PageKey, start: usize, bytes: &[u8]) {
-        let (path, _writing) = (self.path(key), self.lock(key).write());
+        let path = self.path(key);
+        let _writing = self.lock(key).write();
         let keeps_chunks = bytes.len() < PAGE_BYTES && self.index.contains_key(&key);
         let earlier = if keeps_chunks { fs::read(&path).unwrap_or_default() } else { Vec::new() };
         let decoded = page::decode(&earlier).filter(|(found, _)| *found == key);

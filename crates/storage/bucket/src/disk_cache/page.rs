@@ -29,7 +29,9 @@ pub struct PageKey {
 /// Splits a byte `range` of an object into cache pages. Yields each page's number and the byte range within
 /// that page.
 pub fn pages_of(range: &Range<u64>) -> impl Iterator<Item = (u32, Range<usize>)> + use<> {
-    let (start, end, size) = (range.start, range.end, PAGE_BYTES as u64);
+    let start = range.start;
+    let end = range.end;
+    let size = PAGE_BYTES as u64;
     let pages = if start < end { start / size..end.div_ceil(size) } else { 0..0 };
     pages.map(move |page| {
         (page as u32, start.saturating_sub(page * size) as usize..size.min(end - page * size) as usize)
@@ -100,7 +102,8 @@ impl Header {
     pub fn extract(&self, within: &Range<usize>, stored: &[u8], output: &mut Vec<u8>) -> Option<()> {
         let mut stored = stored.chunks(STORED_CHUNK_BYTES);
         for number in within.start / CHUNK_BYTES..within.end.div_ceil(CHUNK_BYTES) {
-            let (start, chunk) = (number * CHUNK_BYTES, verify(self.key, number, stored.next()?)?);
+            let start = number * CHUNK_BYTES;
+            let chunk = verify(self.key, number, stored.next()?)?;
             let wanted = within.start.saturating_sub(start)..CHUNK_BYTES.min(within.end - start);
             output.extend_from_slice(chunk.get(wanted)?);
         }

@@ -71,7 +71,8 @@ impl Leader {
 
 impl Drop for Leader {
     fn drop(&mut self) {
-        let (mut fetches, own) = (self.fetches.lock(), self.sender.subscribe());
+        let mut fetches = self.fetches.lock();
+        let own = self.sender.subscribe();
         let running = fetches.entry(self.object).or_default();
         running.retain(|other| !other.receiver.same_channel(&own));
         if running.is_empty() {

@@ -56,7 +56,8 @@ fn open_cache(dir: &Path, size: u64) -> DiskCache {
 
 #[tokio::test]
 async fn the_cache_yields_to_other_files_on_its_disk_and_grows_again() {
-    let (dir, remote) = (tempfile::tempdir().unwrap(), RemoteObject::new());
+    let dir = tempfile::tempdir().unwrap();
+    let remote = RemoteObject::new();
     let cache = open_cache(dir.path(), 1000 * PAGE);
     let cached_bytes = || bytes_on_disk(dir.path());
     for _ in 0..2 {
@@ -86,7 +87,8 @@ fn files(dir: &Path) -> Vec<PathBuf> {
 #[tokio::test]
 async fn cached_pages_are_not_fetched_again() {
     let dir = tempfile::tempdir().unwrap();
-    let (cache, object) = (open_cache(dir.path(), 1 << 30), RemoteObject::new());
+    let cache = open_cache(dir.path(), 1 << 30);
+    let object = RemoteObject::new();
     object.check(&cache, &[10..20, PAGE - 5..PAGE + 5]).await;
     assert_eq!(object.take_counts(), (1, 2 * PAGE), "adjacent pages are fetched together");
     object.check(&cache, &[0..2 * PAGE, 7..7]).await;
@@ -100,15 +102,18 @@ async fn cached_pages_are_not_fetched_again() {
 #[tokio::test]
 async fn small_reads_fetch_only_their_chunks() {
     let dir = tempfile::tempdir().unwrap();
-    let (cache, object) = (open_cache(dir.path(), 1 << 30), RemoteObject::new());
-    let (first, second) = (PAGE + 10..PAGE + 20, PAGE + 9 * CHUNK - 1..PAGE + 9 * CHUNK + 1);
+    let cache = open_cache(dir.path(), 1 << 30);
+    let object = RemoteObject::new();
+    let first = PAGE + 10..PAGE + 20;
+    let second = PAGE + 9 * CHUNK - 1..PAGE + 9 * CHUNK + 1;
     for (range, bytes) in [(&first, CHUNK), (&second, 2 * CHUNK)] {
         assert!(!cache.contains("name", std::slice::from_ref(range)));
         object.check_rounded(&cache, std::slice::from_ref(range), Rounding::Chunks).await;
         assert_eq!(object.take_counts(), (1, bytes));
     }
     // Another process finds which chunks the file has.
-    let (cache, both) = (open_cache(dir.path(), 1 << 30), [first, second]);
+    let cache = open_cache(dir.path(), 1 << 30);
+    let both = [first, second];
     cache.files.load_existing();
     assert!(cache.contains("name", &both) && !cache.contains("name", &[PAGE..PAGE + CHUNK + 1]));
     object.check(&cache, &both).await;
@@ -147,7 +152,8 @@ async fn a_file_of_another_version_is_replaced() {
 #[tokio::test]
 async fn pages_of_deleted_objects_leave_the_disk() {
     let dir = tempfile::tempdir().unwrap();
-    let (cache, object) = (open_cache(dir.path(), 1 << 30), RemoteObject::new());
+    let cache = open_cache(dir.path(), 1 << 30);
+    let object = RemoteObject::new();
     object.check(&cache, &[0..SIZE]).await;
     let fetch = |range| object.fetch(range);
     cache.read("deleted", SIZE, std::slice::from_ref(&(0..SIZE)), Rounding::Pages, fetch).await.unwrap();
@@ -186,7 +192,8 @@ async fn a_new_process_loads_existing_files() {
 #[tokio::test]
 async fn the_budget_is_respected() {
     let dir = tempfile::tempdir().unwrap();
-    let (cache, object) = (open_cache(dir.path(), 4 * (PAGE + 100)), RemoteObject::new());
+    let cache = open_cache(dir.path(), 4 * (PAGE + 100));
+    let object = RemoteObject::new();
     for _ in 0..3 {
         for page in 0..10 {
             object.check(&cache, &[page * PAGE..page * PAGE + 1]).await;
@@ -199,7 +206,8 @@ async fn the_budget_is_respected() {
 #[tokio::test]
 async fn damaged_and_missing_files_are_fetched_again() {
     let dir = tempfile::tempdir().unwrap();
-    let (cache, object) = (open_cache(dir.path(), 1 << 30), RemoteObject::new());
+    let cache = open_cache(dir.path(), 1 << 30);
+    let object = RemoteObject::new();
     object.check(&cache, &[0..SIZE]).await;
     object.take_counts();
     let files = files(dir.path());
@@ -218,10 +226,12 @@ async fn damaged_and_missing_files_are_fetched_again() {
 #[tokio::test]
 async fn concurrent_readers_cause_one_fetch() {
     let dir = tempfile::tempdir().unwrap();
-    let (cache, object) = (Arc::new(open_cache(dir.path(), 1 << 30)), Arc::new(RemoteObject::new()));
+    let cache = Arc::new(open_cache(dir.path(), 1 << 30));
+    let object = Arc::new(RemoteObject::new());
     let readers: Vec<_> = (0..50u64)
         .map(|reader| {
-            let (cache, object) = (Arc::clone(&cache), Arc::clone(&object));
+            let cache = Arc::clone(&cache);
+            let object = Arc::clone(&object);
             tokio::spawn(async move { object.check(&cache, &[reader..3 * PAGE + reader]).await })
         })
         .collect();
@@ -234,7 +244,8 @@ async fn concurrent_readers_cause_one_fetch() {
 #[tokio::test]
 async fn a_follower_fetches_when_the_leader_fails() {
     let dir = tempfile::tempdir().unwrap();
-    let (cache, object) = (open_cache(dir.path(), 1 << 30), RemoteObject::new());
+    let cache = open_cache(dir.path(), 1 << 30);
+    let object = RemoteObject::new();
     let failing = cache.read("name", SIZE, &[0..10], Rounding::Pages, |_| async {
         tokio::task::yield_now().await;
         Err(Error::unavailable("broken"))
@@ -258,7 +269,8 @@ async fn a_follower_fetches_when_the_leader_fails() {
 #[tokio::test]
 async fn a_failing_disk_only_makes_reads_slower() {
     let dir = tempfile::tempdir().unwrap();
-    let (cache, object) = (open_cache(dir.path(), 1 << 30), RemoteObject::new());
+    let cache = open_cache(dir.path(), 1 << 30);
+    let object = RemoteObject::new();
     // A file in place of the cache directory.
     fs::remove_dir(dir.path()).unwrap();
     fs::write(dir.path(), b"").unwrap();
@@ -281,7 +293,8 @@ proptest! {
         damaged_files in proptest::collection::vec(any::<proptest::sample::Index>(), 0..12),
     ) {
         let dir = tempfile::tempdir().unwrap();
-        let (cache, object) = (open_cache(dir.path(), pages * (PAGE + 1000)), RemoteObject::new());
+        let cache = open_cache(dir.path(), pages * (PAGE + 1000));
+        let object = RemoteObject::new();
         let runtime = tokio::runtime::Builder::new_current_thread().build().unwrap();
         let mut damaged_files = damaged_files.into_iter();
         for (ranges, is_exact) in reads {

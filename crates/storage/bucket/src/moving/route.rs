@@ -81,7 +81,8 @@ impl Route {
 
     /// Returns a bucket whose requests go through this route. It has the address of the new bucket.
     pub fn into_bucket(self, config: &Config, registry: &Registry) -> Result<Bucket> {
-        let (backend, route) = (self.new.inner.backend.clone(), Arc::new(self));
+        let backend = self.new.inner.backend.clone();
+        let route = Arc::new(self);
         // `Route::put` gives status 409 the meaning that it has in the bucket that is in use.
         let backend = Backend { route: Some(route.clone()), conflicts: Conflicts::Exists, ..backend };
         let bucket = Bucket::open_backend(backend, config, registry)?;
@@ -141,7 +142,8 @@ impl Route {
         let step = Step::Switch { claim: String::new(), to: self.new.place() };
         // The arrival marker in the new bucket counts as a switch that comes after all other steps.
         let arrival = Position { number: u64::MAX, step };
-        let (arrived, read) = (pin!(target::has_arrived(&self.new)), pin!(Position::read(&self.previous)));
+        let arrived = pin!(target::has_arrived(&self.new));
+        let read = pin!(Position::read(&self.previous));
         match select(arrived, read).await {
             Either::Left((Ok(true), _)) => Ok(arrival),
             Either::Left((_, read)) => read.await,
@@ -250,7 +252,8 @@ impl Router for Route {
         after: Option<Path>,
     ) -> BoxStream<'static, object_store::Result<ObjectMeta>> {
         let listing = async move {
-            let (used, new) = (self.bucket_in_use().await?.clone(), self.new.clone());
+            let used = self.bucket_in_use().await?.clone();
+            let new = self.new.clone();
             let after = after.map(|after| with_root(&after, &new, &used));
             let objects = used.inner.backend.list(&with_root(&directory, &new, &used), after.as_ref());
             let rename = move |meta: ObjectMeta| ObjectMeta {

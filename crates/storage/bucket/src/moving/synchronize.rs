@@ -102,14 +102,16 @@ impl<'a> Synchronizer<'a> {
             done_bytes: 0,
         };
         report(work);
-        let (previous, new, room) = (self.previous, self.new, &Semaphore::new(KIB_IN_FLIGHT as usize));
+        let previous = self.previous;
+        let new = self.new;
+        let room = &Semaphore::new(KIB_IN_FLIGHT as usize);
         let perform = |(name, bytes, task): (String, u64, Task)| async move {
             let kib = u32::try_from(bytes >> 10).unwrap_or(u32::MAX).min(KIB_IN_FLIGHT);
             let _room = room.acquire_many(kib).await;
             perform(previous, new, &name, task).await.map(|equal| (bytes, equal))
         };
-        let (mut results, mut logged_at) =
-            (stream::iter(tasks).map(perform).buffer_unordered(OBJECTS_IN_FLIGHT), Instant::now());
+        let mut results = stream::iter(tasks).map(perform).buffer_unordered(OBJECTS_IN_FLIGHT);
+        let mut logged_at = Instant::now();
         while let Some((bytes, equal)) = results.try_next().await? {
             self.equal.extend(equal);
             work.done_bytes += bytes;
@@ -132,7 +134,8 @@ impl<'a> Synchronizer<'a> {
             .filter_map(|name| name.strip_suffix(target::CLAIM).filter(|root| root.ends_with('/')));
         let nested: Vec<String> = nested.map(str::to_owned).collect();
         originals.retain(|name, _| !nested.iter().any(|root| name.starts_with(root)));
-        let (mut tasks, known) = (Vec::new(), std::mem::take(&mut self.equal));
+        let mut tasks = Vec::new();
+        let known = std::mem::take(&mut self.equal);
         for (name, original) in originals {
             let task = match copies.remove(&name) {
                 None => Task::Copy,

@@ -50,8 +50,10 @@ pub enum Target {
 /// # Errors
 /// [`base::ErrorKind::Invalid`] if it has other data.
 pub async fn inspect(Route { previous, new, .. }: &Route) -> Result<Target> {
-    let (from, to) = (previous.place(), new.place());
-    let (claim, is_in_use) = (read_claim(new).await?, has_arrived(new).await?);
+    let from = previous.place();
+    let to = new.place();
+    let claim = read_claim(new).await?;
+    let is_in_use = has_arrived(new).await?;
     match claim {
         Some(claim) if claim.from == from && !is_in_use => return Ok(Target::Claimed(claim)),
         Some(claim) if !is_in_use => {
@@ -86,7 +88,8 @@ pub async fn claim(route: &Route) -> Result<Option<Claim>> {
         Target::Claimed(claim) => return Ok(Some(claim)),
         Target::Previous => return route.arrive().await.map(|()| None),
     }
-    let (from, to) = (route.previous.place(), new.place());
+    let from = route.previous.place();
+    let to = new.place();
     let claim = Claim { id: format!("{:032x}", rand::random::<u128>()), from };
     let bytes = serde_json::to_vec(&claim)
         .map_err(|e| Error::bug("cannot write the claim of a bucket").with_source(e))?;
@@ -109,7 +112,8 @@ async fn are_one_bucket(previous: &Bucket, new: &Bucket) -> Result<bool> {
 
 /// Records in the new bucket that the process `own` can write to it. Returns the keys of all processes that have registered.
 pub async fn register(new: &Bucket, own: &Process) -> Result<BTreeSet<String>> {
-    let (folder, key) = (format!("{FOLDER}/processes"), own.key());
+    let folder = format!("{FOLDER}/processes");
+    let key = own.key();
     let mut keys = names_in(new, &folder).await?;
     if keys.insert(key.clone()) {
         new.put(&format!("{folder}/{key}"), Bytes::copy_from_slice(own.node.as_bytes())).await?;

@@ -55,7 +55,8 @@ impl Site {
     }
 
     async fn content(&self) -> BTreeMap<String, Bytes> {
-        let (bucket, mut content) = (self.open(), BTreeMap::new());
+        let bucket = self.open();
+        let mut content = BTreeMap::new();
         for object in bucket.list("").await.unwrap() {
             if synchronize::is_copied(&object.name) {
                 content.insert(object.name.clone(), bucket.get(&object.name).await.unwrap());
@@ -105,15 +106,18 @@ impl World {
     }
 
     fn enlist(&self, node: &str, incarnation: u64) -> Process {
-        let (process, mut running) = (Process { node: node.into(), incarnation }, self.running.lock());
+        let process = Process { node: node.into(), incarnation };
+        let mut running = self.running.lock();
         running.retain(|other| other.node != process.node);
         running.insert(process.clone());
         process
     }
 
     fn start(&self, node: &str, incarnation: u64) -> Server {
-        let (own, running) = (self.enlist(node, incarnation), self.running.clone());
-        let (bucket, warnings) = (self.connect(self.faults.seed + incarnation), Warnings::default());
+        let own = self.enlist(node, incarnation);
+        let running = self.running.clone();
+        let bucket = self.connect(self.faults.seed + incarnation);
+        let warnings = Warnings::default();
         let mover = bucket.join_move(&warnings).unwrap();
         mover.set_participants(Box::new(move || Participants {
             own: own.clone(),
@@ -162,7 +166,8 @@ impl Ledger {
     /// Races the other nodes for the entries of a log, and replaces an object of its own by another one of the same size.
     async fn write(self: Arc<Self>, index: usize, mut node: watch::Receiver<Bucket>) {
         for number in 0.. {
-            let (entry, own) = (&format!("log/{number}"), &format!("own/{index}"));
+            let entry = &format!("log/{number}");
+            let own = &format!("own/{index}");
             let content = &Bytes::from(format!("{index} {number:06}"));
             if insist(&mut node, |bucket| async move { bucket.create(entry, content.clone()).await }).await {
                 assert_eq!(
@@ -194,7 +199,8 @@ fn missing_as_empty(error: Error) -> Result<Bytes> {
 async fn the_new_bucket_has_exactly_the_acknowledged_objects_despite_faults_and_restarts() {
     let mut pauses = 0;
     for seed in 0..12 {
-        let (mut random, mut world) = (StdRng::seed_from_u64(seed), World::of_two_stores().await);
+        let mut random = StdRng::seed_from_u64(seed);
+        let mut world = World::of_two_stores().await;
         world.faults = FaultInjectionConfig {
             fail_percent: 8,
             hang_percent: 0,
@@ -275,7 +281,8 @@ async fn a_new_bucket_that_fails_during_the_pause_lets_writes_go_on() {
 #[tokio::test(start_paused = true)]
 async fn the_others_end_the_pause_of_a_copier_that_has_died() {
     let world = World::of_two_stores().await;
-    let (a, mut b) = (world.start("a", 1), world.start("b", 1));
+    let a = world.start("a", 1);
+    let mut b = world.start("b", 1);
     world.wait_for_pause().await;
     drop(a);
     sleep(Duration::from_secs(3)).await;
@@ -305,7 +312,8 @@ async fn only_an_empty_bucket_is_filled_from_one_with_data() {
     let world = World::of_two_stores().await;
     world.new.open().put("other/1.block", "theirs".into()).await.unwrap();
     let refusal = async |world: World| {
-        let (a, before) = (world.start("a", 1), world.new.content().await);
+        let a = world.start("a", 1);
+        let before = world.new.content().await;
         let error = a.mover.check().await.unwrap_err();
         assert_eq!(world.connect(0).check_moves().await.unwrap_err().to_string(), error.to_string());
         sleep(Duration::from_secs(60)).await;

@@ -85,7 +85,8 @@ async fn a_response_may_take_long_while_its_parts_arrive() {
         Ok(())
     }
     for (pause_s, expected) in [(9, Ok(())), (11, Err("test: no response to get name within 10s"))] {
-        let (executor, progress) = (executor(0), Progress::default());
+        let executor = executor(0);
+        let progress = Progress::default();
         let send = || receive(&progress, pause_s);
         let received = executor.execute_with_progress(request(), &progress, send).await;
         assert_eq!(received.as_ref().copied().map_err(Error::message), expected, "{pause_s} s between parts");

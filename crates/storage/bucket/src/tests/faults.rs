@@ -83,9 +83,11 @@ async fn creations_stay_exclusive_despite_faults() {
             .map(|who| {
                 let bucket = bucket.clone();
                 tokio::spawn(async move {
-                    let (mut won, mut next) = (Vec::new(), 0);
+                    let mut won = Vec::new();
+                    let mut next = 0;
                     while won.len() < 10 {
-                        let (name, content) = (format!("{next:03}"), Bytes::from(format!("{who}")));
+                        let name = format!("{next:03}");
+                        let content = Bytes::from(format!("{who}"));
                         match bucket.create(&name, content).await {
                             Ok(true) => {
                                 won.push(next);

@@ -31,7 +31,8 @@ async fn a_store_gets_data_only_if_it_is_safe_however_late_it_answers() {
     let case = async |(conditions, safe_for, refusal): (Conditions, Writers, &str), writers, is_late| {
         let server = S3Server::start().await;
         server.set_conditions(conditions);
-        let (bucket, case) = (open_for(&server, writers), format!("{conditions:?} {writers:?} {is_late}"));
+        let bucket = open_for(&server, writers);
+        let case = format!("{conditions:?} {writers:?} {is_late}");
         if is_late {
             server.refuse("", 500, "InternalError", usize::MAX);
             assert_eq!(bucket.put("data", "x".into()).await.unwrap_err().kind(), ErrorKind::Unavailable);
@@ -90,7 +91,8 @@ async fn reads_write_nothing_and_a_later_start_makes_three_requests() {
 
 #[tokio::test]
 async fn only_the_verdict_about_the_same_store_is_adopted() {
-    let (first, second) = (S3Server::start().await, S3Server::start().await);
+    let first = S3Server::start().await;
+    let second = S3Server::start().await;
     let passed = open_for(&first, Writers::Cluster);
     passed.check().await.unwrap();
     second.set_conditions(Conditions::NotAtomic);

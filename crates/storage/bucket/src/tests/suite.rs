@@ -59,7 +59,8 @@ pub async fn concurrent_creations(bucket: &Bucket) {
     for round in 0..5 {
         let name = format!("create/{round}");
         let tries = (0..8).map(|who| {
-            let (bucket, name) = (bucket.clone(), name.clone());
+            let bucket = bucket.clone();
+            let name = name.clone();
             tokio::spawn(
                 async move { (who, create_with_retries(&bucket, &name, &format!("by {who}")).await) },
             )

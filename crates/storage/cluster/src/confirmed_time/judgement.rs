@@ -141,7 +141,8 @@ impl Judgement {
 
     /// Updates the judgement of a running server with the next reading of its clocks.
     pub fn observe(&mut self, now: Reading, evidence: &Evidence) {
-        let (elapsed_ns, was_behind) = (self.pass_until(now.monotonic_ns), self.is_behind());
+        let elapsed_ns = self.pass_until(now.monotonic_ns);
+        let was_behind = self.is_behind();
         if now.monotonic_ns < BOOT_NS {
             self.steady_ns = self.steady_ns.saturating_add((now.wall_ns - self.wall_ns).max(0));
         }
@@ -291,7 +292,8 @@ pub struct Doubt {
 
 impl fmt::Display for Doubt {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (size, time) = (rounded(self.unconfirmed_ns), time_text(self.wall_ns));
+        let size = rounded(self.unconfirmed_ns);
+        let time = time_text(self.wall_ns);
         match self.cause {
             Cause::Contradicted(owner) => write!(f, "the system clock is {size} ahead of that of {owner}")?,
             Cause::Step => {

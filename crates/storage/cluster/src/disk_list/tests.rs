@@ -15,9 +15,11 @@ fn numbered(id: &str, number: u64, least: usize) -> Disk {
 
 #[tokio::test]
 async fn the_newest_object_of_each_disk_counts() {
-    let (bucket, clock) = (Bucket::memory(), Clock::manual(9));
+    let bucket = Bucket::memory();
+    let clock = Clock::manual(9);
     assert_eq!([2, 9].map(|last| DiskList::new(bucket.clone(), clock.clone()).next_number(last)), [9, 10]);
-    let (a, b) = (DiskList::new(bucket.clone(), clock.clone()), DiskList::new(bucket.clone(), clock));
+    let a = DiskList::new(bucket.clone(), clock.clone());
+    let b = DiskList::new(bucket.clone(), clock);
     a.write(&disk("a", 1), Vec::new()).await.unwrap();
     b.write(&disk("b", 1), Vec::new()).await.unwrap();
     let newer = numbered("a", 8, 2);
@@ -35,10 +37,8 @@ async fn the_newest_object_of_each_disk_counts() {
 #[tokio::test]
 async fn a_node_has_its_disk_until_its_record_tells_another_one() {
     let clock = Clock::manual(9);
-    let (list, members) = (
-        DiskList::new(Bucket::memory(), clock.clone()),
-        Members::new(Member::new("own", "own", vec![Role::Ingester]), clock),
-    );
+    let list = DiskList::new(Bucket::memory(), clock.clone());
+    let members = Members::new(Member::new("own", "own", vec![Role::Ingester]), clock);
     list.write(&disk("a", 1), Vec::new()).await.unwrap();
     let owner = disk("a", 1).node;
     let name = &*owner;
@@ -55,10 +55,8 @@ async fn a_node_has_its_disk_until_its_record_tells_another_one() {
 #[tokio::test]
 async fn a_server_remembers_the_newest_of_its_lost_disks() {
     let clock = Clock::manual(9);
-    let (list, members) = (
-        DiskList::new(Bucket::memory(), clock.clone()),
-        Members::new(Member::new("own", "own", vec![Role::Ingester]), clock),
-    );
+    let list = DiskList::new(Bucket::memory(), clock.clone());
+    let members = Members::new(Member::new("own", "own", vec![Role::Ingester]), clock);
     for number in 0..15 {
         let copies = vec![CopySet::default()];
         let id: Arc<str> = format!("{:02}", 14 - number).into();
@@ -97,7 +95,8 @@ async fn expire(bucket: &Bucket) {
 
 #[tokio::test]
 async fn only_a_mark_releases_a_disk_and_a_vanished_object_is_put_back() {
-    let (bucket, clock) = (Bucket::memory(), Clock::manual(9));
+    let bucket = Bucket::memory();
+    let clock = Clock::manual(9);
     let (list, members) = node_beside_a_missing_disk(&bucket, &clock).await;
     expire(&bucket).await;
     assert_eq!(list.find_missing(&members).await.unwrap().removed, []);
@@ -117,7 +116,8 @@ async fn only_a_mark_releases_a_disk_and_a_vanished_object_is_put_back() {
 #[tokio::test]
 async fn the_local_copy_stands_in_for_the_list_and_an_old_one_brings_nothing_back() {
     for (age_ns, kept) in [(HOUR_NS, 1), (30 * HOUR_NS, 0)] {
-        let (bucket, clock) = (Bucket::memory(), Clock::manual(9));
+        let bucket = Bucket::memory();
+        let clock = Clock::manual(9);
         node_beside_a_missing_disk(&bucket, &clock).await;
         expire(&bucket).await;
         clock.advance(age_ns);
@@ -131,7 +131,8 @@ async fn the_local_copy_stands_in_for_the_list_and_an_old_one_brings_nothing_bac
 
 #[tokio::test]
 async fn a_release_that_the_bucket_has_not_taken_reaches_others_and_is_repeated() {
-    let (bucket, clock) = (Bucket::memory(), Clock::manual(9));
+    let bucket = Bucket::memory();
+    let clock = Clock::manual(9);
     let (list, members) = node_beside_a_missing_disk(&bucket, &clock).await;
     let other = Members::new(Member::new("other", "other", vec![Role::Querier]), clock.clone());
     let other_list = DiskList::new(bucket.reconnect(), clock);
@@ -145,7 +146,8 @@ async fn a_release_that_the_bucket_has_not_taken_reaches_others_and_is_repeated(
 
 #[tokio::test(start_paused = true)]
 async fn a_replaced_disk_is_missed_without_the_bucket() {
-    let (bucket, clock) = (Bucket::memory(), Clock::manual(9));
+    let bucket = Bucket::memory();
+    let clock = Clock::manual(9);
     let (list, members) = start(&bucket, &clock).await;
     list.find_missing(&members).await.unwrap();
     bucket.set_connection(Connection::Hangs);
@@ -175,11 +177,13 @@ fn a_released_disk_is_not_missed_again_when_its_node_returns_with_another_one() 
 
 #[tokio::test]
 async fn the_local_copy_does_not_bring_back_what_the_own_disk_has_withdrawn() {
-    let (bucket, clock) = (Bucket::memory(), Clock::manual(9));
+    let bucket = Bucket::memory();
+    let clock = Clock::manual(9);
     let (list, _) = node_beside_a_missing_disk(&bucket, &clock).await;
     list.remove("a", 7).await.unwrap();
     let own = Member { disk: "a".into(), ..Member::new("own", "own", vec![Role::Ingester]) };
-    let (list, members) = (DiskList::new(bucket, clock.clone()), Members::new(own, clock));
+    let list = DiskList::new(bucket, clock.clone());
+    let members = Members::new(own, clock);
     list.recall(&members).await;
     assert_eq!(members.announced_disks(), [disk("a", 1)]);
     list.find_missing(&members).await.unwrap();
@@ -188,7 +192,8 @@ async fn the_local_copy_does_not_bring_back_what_the_own_disk_has_withdrawn() {
 
 #[tokio::test]
 async fn the_report_of_a_lost_disk_ends_with_its_announcement() {
-    let (bucket, clock) = (Bucket::memory(), Clock::manual(9));
+    let bucket = Bucket::memory();
+    let clock = Clock::manual(9);
     let (list, _) = node_beside_a_missing_disk(&bucket, &clock).await;
     let is_reported = async || {
         let command = DiskList::new(bucket.reconnect(), clock.clone());

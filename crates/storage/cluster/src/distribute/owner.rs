@@ -63,7 +63,8 @@ impl OwnerAppend {
 impl Append for OwnerAppend {
     fn append(&self, batch: Batch) -> BoxFuture<'_, Result<Ack>> {
         Box::pin(async move {
-            let (view, suspects) = (self.members.view(), self.suspects.names());
+            let view = self.members.view();
+            let suspects = self.suspects.names();
             let ranked =
                 self.members.ranked(Role::Distributor, &format!("{};{}", self.operation, batch.tenant()));
             let before_own = ranked.iter().take_while(|member| !view.is_own(&member.name));

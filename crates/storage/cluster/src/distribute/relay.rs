@@ -57,10 +57,14 @@ impl Relay {
         local: &'a (dyn Fn(&[u8]) -> Result<Vec<u8>> + Sync),
     ) -> BoxFuture<'a, Result<Vec<u8>>> {
         Box::pin(async move {
-            let (operation, view, suspects) = (self.operation, self.members.view(), self.suspects.names());
+            let operation = self.operation;
+            let view = self.members.view();
+            let suspects = self.suspects.names();
             let mut ranked = self.members.ranked(Role::Distributor, &format!("{operation};{tenant}"));
             ranked.retain(|member| !suspects.contains(&member.name));
-            let (mut message, mut answers, mut failures) = (Bytes::from(message), 0, 0);
+            let mut message = Bytes::from(message);
+            let mut answers = 0;
+            let mut failures = 0;
             for member in ranked {
                 let answer = if view.is_own(&member.name) {
                     Ok(local(&message)?.into())

@@ -43,7 +43,8 @@ impl Widths {
     pub fn observe(&self, batch: &Batch, view: &View) -> u32 {
         let is_distributor = |status: &&MemberStatus| status.member.roles.contains(&Role::Distributor);
         let distributors = view.members().iter().filter(is_distributor);
-        let (distributors, now) = (distributors.count().max(1) as u64, Instant::now());
+        let distributors = distributors.count().max(1) as u64;
+        let now = Instant::now();
         let mut tenants = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         if tenants.len() >= TENANTS_MANY {
             tenants.retain(|_, tenant| now - tenant.window_start < KEPT_FOR);

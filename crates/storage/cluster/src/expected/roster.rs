@@ -44,7 +44,8 @@ pub(super) struct Observations {
 impl Observations {
     pub fn new(members: &Members, listed_at_start: Roster) -> Self {
         let started_ns = members.read(|_, now_ns| now_ns);
-        let (now, contemporaries) = (Instant::now(), Some(BTreeSet::new()));
+        let now = Instant::now();
+        let contemporaries = Some(BTreeSet::new());
         Self {
             started_ns,
             listed_at_start,
@@ -122,7 +123,8 @@ impl Observations {
     pub fn applied_to(&self, stored: &Roster, view: &View) -> Roster {
         let mut roster = stored.clone();
         for status in view.members().iter().filter(|status| !view.is_own(&status.member.name)) {
-            let (member, before) = (&status.member, stored.get(&status.member.name));
+            let member = &status.member;
+            let before = stored.get(&status.member.name);
             // Require a heartbeat since the last read of the record, because a member that was just forgotten
             // or replaced seems healthy for a few more seconds.
             let runs = status.is_healthy && member.state == State::Active && status.heard_ns > self.read_ns;

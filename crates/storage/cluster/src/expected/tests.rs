@@ -48,7 +48,8 @@ impl World {
     async fn start(&mut self, name: &str, roles: &[Role], days: Option<u32>) {
         let incarnation = self.clock.now_ns() as u64;
         let own = Member { incarnation, state: State::Active, ..Member::new(name, name, roles.to_vec()) };
-        let (members, bucket) = (Members::new(own, self.clock.clone()), self.bucket.reconnect());
+        let members = Members::new(own, self.clock.clone());
+        let bucket = self.bucket.reconnect();
         let expected =
             Arc::new(ExpectedMembers::new(InstallationRecord::open(&bucket).await, members.clone()));
         self.nodes.insert(name.to_owned(), Node { members, bucket, expected: None });
@@ -141,7 +142,8 @@ async fn a_node_that_dies_before_it_has_announced_its_entry_is_missing() {
 async fn a_new_node_does_not_replace_a_later_one_that_gossip_has_not_told_of() {
     let mut world = World::of(&[]).await;
     world.start("b", Role::ALL, Some(90)).await;
-    let (expected, view) = (world.expected("b"), world.nodes["b"].members.view());
+    let expected = world.expected("b");
+    let view = world.nodes["b"].members.view();
     let keeps_member_of = |incarnation: u64| {
         let mut roster = expected.record.current().description.members.clone();
         let mut member = roster["b"].clone();
@@ -234,7 +236,8 @@ async fn the_others_keep_the_entry_of_a_node_that_does_not_write_it() {
 #[tokio::test(start_paused = true)]
 async fn under_any_changes_exactly_the_unreplaced_deaths_are_missing_and_the_record_comes_to_rest() {
     for seed in 0..12 {
-        let (mut world, mut missing) = (World::of(&["a", "b", "c"]).await, 0usize);
+        let mut world = World::of(&["a", "b", "c"]).await;
+        let mut missing = 0usize;
         let mut random = rand::rngs::StdRng::seed_from_u64(seed);
         for step in 0..10 {
             let name = world.nodes.keys().nth(random.random_range(..world.nodes.len())).unwrap().clone();

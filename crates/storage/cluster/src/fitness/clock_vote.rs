@@ -37,7 +37,8 @@ impl ClockVote {
         let (agreeing, mut dissenting): (Vec<i64>, Vec<i64>) =
             peers_ahead_ns.iter().partition(|ahead_ns| ahead_ns.saturating_abs() <= tolerance_ns);
         dissenting.sort_unstable();
-        let (own_votes, rivals) = (agreeing.len() + 1, largest_group(&dissenting));
+        let own_votes = agreeing.len() + 1;
+        let rivals = largest_group(&dissenting);
         if rivals.len() < own_votes {
             if !agreeing.is_empty() {
                 self.agreed_offset_ns = offset_ns;

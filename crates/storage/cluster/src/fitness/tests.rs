@@ -67,7 +67,8 @@ fn only_successes_of_peers_between_own_failures_count() {
         ("a recovery while the bucket fails now and then for all", "f+f+fs..f-s..s", false),
         ("a recovery", "f+f+fs...s", false),
     ] {
-        let (mut trial, mut now_ns) = (BucketTrial::default(), 0);
+        let mut trial = BucketTrial::default();
+        let mut now_ns = 0;
         for probe in probes.chars() {
             match probe {
                 'f' => trial.note_failure("403".to_owned()),

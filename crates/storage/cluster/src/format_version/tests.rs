@@ -40,7 +40,8 @@ fn the_wait_counts_the_time_without_an_older_member() {
         peer.format.as_mut().unwrap().wait = wait;
         vec![status_of(peer, true)]
     };
-    let (start, restarted) = (Wait::default(), Wait::default().restarted(0));
+    let start = Wait::default();
+    let restarted = Wait::default().restarted(0);
     // Each row begins after ten hours, and has the time of the step, the members and the hours that are left.
     let rows = [
         ("alone", HOUR_NS, vec![], 13),
@@ -63,7 +64,8 @@ fn the_wait_counts_the_time_without_an_older_member() {
 
     let mut waits = [start; 2];
     for second in 1..=3 * 3600 {
-        let (own, other) = (second % 2, waits[1 - second % 2].in_whole_minutes());
+        let own = second % 2;
+        let other = waits[1 - second % 2].in_whole_minutes();
         waits[own] = waits[own].advanced(2 * SECOND_NS, 3, &peer(3, other), 0);
     }
     assert_eq!(waits.map(Wait::left_ns), [21 * HOUR_NS; 2], "nodes do not speed each other up");
@@ -133,7 +135,8 @@ async fn a_future_version_rises_after_a_day_of_running_and_then_refuses_this_rel
 #[tokio::test(start_paused = true)]
 async fn the_command_waits_only_for_older_nodes_that_run() {
     let bucket = Bucket::memory();
-    let (old, new) = (Node::new("old", &bucket).restart(4).await, Node::new("new", &bucket).restart(5).await);
+    let old = Node::new("old", &bucket).restart(4).await;
+    let new = Node::new("new", &bucket).restart(5).await;
     hear(&new, &old.members);
     let error = new.raise().await.unwrap_err();
     assert!(

@@ -146,7 +146,9 @@ impl PeerCaches for BlockCaches {
     }
 
     fn spread(&self, bucket: &Bucket, name: &str, object_bytes: u64) {
-        let (caches, bucket, name) = (self.clone(), bucket.clone(), name.to_owned());
+        let caches = self.clone();
+        let bucket = bucket.clone();
+        let name = name.to_owned();
         base::task::spawn_job("cache_copy", async move {
             if timeout(COPY_TIMEOUT, caches.copy(&bucket, &name, object_bytes)).await.is_err() {
                 tracing::debug!(

@@ -48,7 +48,8 @@ impl Network {
         if self.view.borrow().is_own(&member.name) {
             return None;
         }
-        let (body, stats) = (message::encode_count(selection), selection.stats.clone());
+        let body = message::encode_count(selection);
+        let stats = selection.stats.clone();
         let completeness = selection.completeness.clone();
         Some(Box::pin(async move {
             let request = Request { operation: COUNT, body: body?, timeout: COUNT_TIMEOUT };
@@ -78,13 +79,14 @@ impl Service for CountService {
     fn answer(&self, body: Bytes, _timeout: Duration) -> BoxFuture<'_, Result<Bytes>> {
         Box::pin(async move {
             let message: CountMessage = message::decode_count(&body)?;
-            let (stats, budget) =
-                (Arc::<ScanStats>::default(), ByteBudget::new("query", message.memory_bytes));
+            let stats = Arc::<ScanStats>::default();
+            let budget = ByteBudget::new("query", message.memory_bytes);
             let selection = message.into_selection(budget.clone(), stats.clone())?;
             let partial = PartialResponse::default();
             let selection = Selection { completeness: partial.completeness(), ..selection };
             let mut runs = self.stores[selection.signal].select(selection);
-            let (mut encoded, mut count) = (Vec::new(), 0);
+            let mut encoded = Vec::new();
+            let mut count = 0;
             while let Some(run) = runs.next().await {
                 message::encode_run(run?, &mut encoded);
                 count += 1;

@@ -58,8 +58,8 @@ impl Network {
         let ingesters = || view.ingesters().map(|status| &status.member.name);
         // `away` are the nodes that do not answer. `untold` are all nodes whose entry is unknown: those that
         // are away or unconfirmed, and those that have returned without their former disk.
-        let (mut all, mut away): (BTreeSet<_>, BTreeSet<_>) =
-            (ingesters().collect(), silent.iter().collect());
+        let mut all: BTreeSet<_> = ingesters().collect();
+        let mut away: BTreeSet<_> = silent.iter().collect();
         let mut untold: BTreeSet<_> = ingesters().filter(|name| unconfirmed.contains(*name)).collect();
         for disk in view.missing_disks() {
             all.insert(&disk.node);

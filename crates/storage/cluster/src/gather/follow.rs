@@ -132,7 +132,8 @@ struct Ingester {
 }
 
 fn ingester(network: &Network, address: &str) -> Ingester {
-    let (view, own_address) = (network.view.clone(), address.to_owned());
+    let view = network.view.clone();
+    let own_address = address.to_owned();
     let is_active = move || {
         let view = view.borrow();
         view.ingesters()
@@ -156,9 +157,12 @@ async fn follow_node(
     let Ok(body) = serde_json::to_vec(&message).map(Bytes::from) else { return };
     let Ingester { transport, address, is_active } = ingester;
     // `is_loss_told` ensures that one loss of contact is reported once, and not after every retry.
-    let (mut is_in_contact, mut is_loss_told, mut asked_before) = (!is_late, false, Instant::now());
+    let mut is_in_contact = !is_late;
+    let mut is_loss_told = false;
+    let mut asked_before = Instant::now();
     loop {
-        let (asked, was_active) = (Instant::now(), is_active());
+        let asked = Instant::now();
+        let was_active = is_active();
         let request = Request { operation: FOLLOW, body: body.clone(), timeout: POLL + POLL_MARGIN };
         let answer = transport.send(&address, request).await.and_then(decode);
         let has_gap = match &answer {
@@ -261,7 +265,8 @@ fn encode(answer: &mut Vec<u8>, event: &FollowEvent) {
 
 fn decode(answer: Bytes) -> Result<Vec<FollowEvent>> {
     let damaged = || Error::corrupt("another node sent damaged events");
-    let (mut rest, mut events) = (&answer[..], Vec::new());
+    let mut rest = &answer[..];
+    let mut events = Vec::new();
     while !rest.is_empty() {
         match varint::take(&mut rest) {
             Some(MISSED) => events.push(FollowEvent::Missed(varint::take(&mut rest).ok_or_else(damaged)?)),

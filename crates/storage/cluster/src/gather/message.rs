@@ -161,7 +161,8 @@ pub fn decode_stream_query(bytes: &[u8]) -> Result<(StreamQuery, RecentSource)> 
     let message = from_json::<QueryMessage>(bytes)?;
     let arrived_within_ns = message.arrived_within_ns;
     let RecentQuery { tenant, signal, range, matchers, source, .. } = message.into_query()?;
-    let (completeness, budget) = (Completeness::REQUIRED, ByteBudget::unbounded("streams for another node"));
+    let completeness = Completeness::REQUIRED;
+    let budget = ByteBudget::unbounded("streams for another node");
     Ok((StreamQuery { tenant, signal, range, matchers, completeness, budget, arrived_within_ns }, source))
 }
 
@@ -218,7 +219,8 @@ pub fn decode_streams(bytes: Bytes) -> Result<RecentStreams> {
     let run = |row: RowRef<'_>| -> Option<RunStats> {
         let mut body = row.body;
         let length_ns = varint::take(&mut body)? as i64;
-        let (rows, bytes) = (varint::take(&mut body)?, varint::take(&mut body)?);
+        let rows = varint::take(&mut body)?;
+        let bytes = varint::take(&mut body)?;
         Some(RunStats { min_ns: row.ts_ns, max_ns: row.ts_ns.wrapping_add(length_ns), rows, bytes })
     };
     let streams = rows.streams().map(|stream| {

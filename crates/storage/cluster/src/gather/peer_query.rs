@@ -86,7 +86,8 @@ impl PeerQuery {
             unconfirmed: BTreeSet::new(),
             lacks_entries: false,
         };
-        let (own_name, logs) = (peer_query.view.own_name().clone(), peer_query.local.logs());
+        let own_name = peer_query.view.own_name().clone();
+        let logs = peer_query.local.logs();
         peer_query.accept_logs(&own_name, &logs);
         peer_query
     }
@@ -113,10 +114,12 @@ impl PeerQuery {
         self.silent.extend(unhealthy.iter().map(|status| status.member.name.clone()));
         let back = unhealthy.iter().filter(|status| status.member.state != State::Leaving);
         self.left_out.extend(back.map(|status| to_ask(status, LAST_TRY_TIMEOUT)));
-        let (suspects, quorum) = (self.network.suspects.names(), self.quorum());
+        let suspects = self.network.suspects.names();
+        let quorum = self.quorum();
         let mut targets = Vec::new();
         for status in healthy {
-            let (name, target) = (status.member.name.clone(), to_ask(status, ANSWER_TIMEOUT));
+            let name = status.member.name.clone();
+            let target = to_ask(status, ANSWER_TIMEOUT);
             // Suspected nodes are skipped only while fewer than a quorum are silent, so that the remaining nodes have a copy of
             // every row.
             if suspects.contains(&name) && self.silent.len() + 1 < quorum {
@@ -165,7 +168,8 @@ impl PeerQuery {
             }
         }
         let target = |(name, logs): (Arc<str>, Vec<Arc<str>>)| {
-            let (source, timeout) = (RecentSource::Copies(logs), ANSWER_TIMEOUT);
+            let source = RecentSource::Copies(logs);
+            let timeout = ANSWER_TIMEOUT;
             if self.view.is_own(&name) {
                 return Some(Target { name, address: None, source, timeout });
             }
@@ -304,7 +308,8 @@ impl PeerQuery {
     /// # Errors
     /// Errors of the remote node or of the transport.
     pub async fn fetch_streams(&self, target: &Target, query: &StreamQuery) -> Result<RecentStreams> {
-        let (query, source) = (query.clone(), target.source.clone());
+        let query = query.clone();
+        let source = target.source.clone();
         let Some(address) = &target.address else { return self.local.recent_streams(query, source).await };
         let body = message::encode_stream_query(&query, &source)?;
         let request = Request { operation: STREAMS, body, timeout: target.timeout };

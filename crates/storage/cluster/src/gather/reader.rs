@@ -69,7 +69,8 @@ impl Reader {
 
     async fn ask(&mut self, numbers: &[usize], part: &mut PeerRows) -> Result<()> {
         let asked = numbers.iter().filter_map(|number| self.progress.get(*number)).map(|progress| {
-            let (target, from) = (&progress.target, progress.next);
+            let target = &progress.target;
+            let from = progress.next;
             self.peer_query
                 .fetch_rows(target, RecentQuery { from, source: target.source.clone(), ..self.query.clone() })
         });

@@ -48,7 +48,8 @@ impl Service for StreamsService {
     fn answer(&self, body: Bytes, _timeout: Duration) -> BoxFuture<'_, Result<Bytes>> {
         Box::pin(async move {
             let (query, source) = message::decode_stream_query(&body)?;
-            let (tenant, signal) = (query.tenant.clone(), query.signal);
+            let tenant = query.tenant.clone();
+            let signal = query.signal;
             let streams = self.stores[signal].recent_streams(query, source).await?;
             self.pool.run(move || message::encode_streams(&streams, tenant, signal)).await?
         })

@@ -50,8 +50,9 @@ impl Gossip {
 
 impl ChangeCounters for GossipedCounters {
     fn read(&self, folder: &str) -> ChangeCounts {
-        let (view, mut digest, mut coverage) =
-            (self.members.view(), DefaultHasher::new(), Coverage::Complete);
+        let view = self.members.view();
+        let mut digest = DefaultHasher::new();
+        let mut coverage = Coverage::Complete;
         let concerns = |changed: &str| changed == folder || changed.is_empty() || folder.is_empty();
         for MemberStatus { member, is_healthy, .. } in view.members() {
             let counts = member.changes.iter().filter(|(changed, _)| concerns(changed));

@@ -109,8 +109,8 @@ impl MemberMetrics {
     ) -> BoxFuture<'a, ()> {
         Box::pin(async move {
             loop {
-                let (current, [directories, blocks, disks]) =
-                    (health.borrow_and_update().clone(), losses().counts());
+                let current = health.borrow_and_update().clone();
+                let [directories, blocks, disks] = losses().counts();
                 let lost_in_cluster =
                     current.problems.iter().filter(|one| matches!(one, Problem::MayBeLost(_)));
                 let counts = [directories, blocks, disks + lost_in_cluster.count() as u64];

@@ -118,7 +118,8 @@ impl Notices {
     /// Returns a message about the nodes that cannot reach the bucket. An outage does not put acknowledged
     /// rows at risk.
     pub fn outage(&self) -> Option<String> {
-        let (cause, nodes) = (self.outages.values().next()?, names(self.outages.keys()));
+        let cause = self.outages.values().next()?;
+        let nodes = names(self.outages.keys());
         Some(format!(
             "the bucket cannot be reached from {nodes}, so new data stays in the write-ahead log: {cause}; check the store, its \
              address and the credentials"

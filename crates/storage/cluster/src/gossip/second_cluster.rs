@@ -21,7 +21,8 @@ const CALL_PAUSE: Duration = Duration::from_millis(100);
 impl Gossip {
     /// The presence record of this node.
     pub(super) fn record(&self) -> Record {
-        let (own, view) = (self.members.own(), self.members.view());
+        let own = self.members.own();
+        let view = self.members.view();
         Record::of_node(&own, &view, &self.identity(), self.join_addresses.settings())
     }
 
@@ -40,7 +41,8 @@ impl Gossip {
     /// new, without a join address in common. Returns a conflict if that is a single server, if it rejects
     /// this node's credentials, or if it does not become a member within `CALL_WAIT`.
     async fn check_presence(&self, resolved: &JoinTargets) -> Result<()> {
-        let (own, listing) = (self.record(), self.presence.read().await?);
+        let own = self.record();
+        let listing = self.presence.read().await?;
         // Members may have join addresses of their own, and a name that cannot be resolved yet may lead to the cluster.
         let must_share_address = !self.identity().was_member() && resolved.errors.is_empty();
         let is_foreign =

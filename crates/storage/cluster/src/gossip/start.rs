@@ -144,7 +144,9 @@ impl Gossip {
         has_bucket: bool,
     ) -> Result<Vec<SenderInfo>> {
         let own_name = self.members.own().name.clone();
-        let (mut refusal, mut others, mut may_be_cut_off) = (None, Vec::new(), false);
+        let mut refusal = None;
+        let mut others = Vec::new();
+        let mut may_be_cut_off = false;
         for (address, answer) in
             resolved.addresses.iter().zip(self.ask_all(&resolved.addresses, has_bucket).await)
         {
@@ -187,7 +189,8 @@ impl Gossip {
     /// seem to be no other members.
     pub fn announce(&self) -> BoxFuture<'_, ()> {
         Box::pin(async move {
-            let (started, mut told) = (Instant::now(), BTreeSet::new());
+            let started = Instant::now();
+            let mut told = BTreeSet::new();
             loop {
                 // There is no need to wait if the cluster is new, or if the join addresses are current and would have led to
                 // any other node. A node that starts from now on finds this one.

@@ -110,7 +110,8 @@ impl Handoff {
                 self.release_former_disk(&former_id).await;
             }
             let own = self.members.own();
-            let (id, node) = (own.disk_id(), own.name.clone());
+            let id = own.disk_id();
+            let node = own.name.clone();
             let disk = own.announced_disk().unwrap_or(Disk { id, node, number: 0, copies: Vec::new() });
             let newest = self.members.needed_reaches(&disk).into_iter().filter_map(|mut runs| runs.pop());
             let reaches: Vec<_> = newest.collect();

@@ -195,8 +195,8 @@ impl Presence {
             let Some(record) = listing.records.iter().find(|record| is_wanted(record)) else {
                 return Ok(None);
             };
-            let (bucket, timeout) =
-                (&self.bucket, self.interval_of(record.is_of_single_server()) + ANSWER_TIME);
+            let bucket = &self.bucket;
+            let timeout = self.interval_of(record.is_of_single_server()) + ANSWER_TIME;
             tracing::info!(?timeout, "checking whether {} still uses this bucket", record.owner());
             let mut renamed = Vec::new();
             for object in listing.objects.iter().rev().take(RECORDS_MAX) {
@@ -207,7 +207,8 @@ impl Presence {
                 }
                 renamed.push(name);
             }
-            let (known, started) = (listing.names(), Instant::now());
+            let known = listing.names();
+            let started = Instant::now();
             while started.elapsed() < timeout {
                 sleep(ANSWER_PAUSE).await;
                 if let Some(running) = self.list(&known).await?.records.into_iter().find(is_wanted) {
@@ -229,7 +230,8 @@ impl Presence {
         } else {
             "stop that cluster first; to join it, use its memberlist.join_members and trefoil.cluster_secret"
         };
-        let (owner, place) = (record.owner(), Place::of(&self.bucket));
+        let owner = record.owner();
+        let place = Place::of(&self.bucket);
         Error::new(
             ErrorKind::Conflict,
             format!("{owner} is running on {place}, and {reason}; {SEPARATE}, or {other_way}"),

@@ -140,7 +140,8 @@ impl SingleServerClaim {
             return Ok(());
         }
         // The probation ends even if no record can be written, because retention has to run on a full disk.
-        let (now, own) = (Instant::now(), self.members.own());
+        let now = Instant::now();
+        let own = self.members.own();
         let probation_end = *self
             .state
             .lock()

@@ -6,9 +6,11 @@ async fn identity(bucket: &Bucket, label: &str) -> Result<Identity> {
 
 #[tokio::test]
 async fn nodes_with_one_bucket_belong_together() {
-    let (shared, other) = (Bucket::memory(), Bucket::memory());
+    let shared = Bucket::memory();
+    let other = Bucket::memory();
     let (a, b) = tokio::join!(identity(&shared, ""), identity(&shared, ""));
-    let (a, b) = (a.unwrap(), b.unwrap());
+    let a = a.unwrap();
+    let b = b.unwrap();
     assert_eq!(a.id, b.id);
     assert!(a.is_new() != b.is_new(), "one of them has created the id");
     a.check("a", &b, "b").unwrap();
@@ -40,14 +42,17 @@ fn the_stored_id_stays_readable() {
 
 #[tokio::test]
 async fn a_copy_of_the_bucket_is_told_from_the_bucket() {
-    let (shared, copy) = (Bucket::memory(), Bucket::memory());
-    let (a, b) = (identity(&shared, "").await.unwrap(), identity(&shared, "").await.unwrap());
+    let shared = Bucket::memory();
+    let copy = Bucket::memory();
+    let a = identity(&shared, "").await.unwrap();
+    let b = identity(&shared, "").await.unwrap();
     for object in shared.list("").await.unwrap() {
         copy.put(&object.name, shared.get(&object.name).await.unwrap()).await.unwrap();
     }
     let moved = identity(&copy, "").await.unwrap();
     a.check("a", &moved, "b").unwrap();
-    let (b, moved) = (b.with_mark(&shared, "b").await, moved.with_mark(&copy, "b").await);
+    let b = b.with_mark(&shared, "b").await;
+    let moved = moved.with_mark(&copy, "b").await;
     a.check_mark("a", &b, "b", &shared).await.unwrap();
     let error = a.check_mark("a", &moved, "b", &shared).await.unwrap_err();
     assert!(
@@ -60,7 +65,8 @@ async fn a_copy_of_the_bucket_is_told_from_the_bucket() {
 
 #[tokio::test]
 async fn a_data_directory_stays_with_its_bucket() {
-    let (directory, bucket) = (tempfile::tempdir().unwrap(), Bucket::memory());
+    let directory = tempfile::tempdir().unwrap();
+    let bucket = Bucket::memory();
     let other = bucket.with_prefix("other").unwrap();
     let at_home = |bucket: &Bucket| Identity::new(bucket, "").with_home(directory.path());
     assert!(!at_home(&other).read(&other).await.unwrap().is_complete());
@@ -77,7 +83,8 @@ async fn a_data_directory_stays_with_its_bucket() {
 
 #[tokio::test]
 async fn a_data_directory_follows_a_restore_of_its_own_cluster_only() {
-    let (directory, bucket) = (tempfile::tempdir().unwrap(), Bucket::memory());
+    let directory = tempfile::tempdir().unwrap();
+    let bucket = Bucket::memory();
     let start =
         async |bucket: &Bucket| Identity::new(bucket, "").with_home(directory.path()).complete(bucket).await;
     let id = start(&bucket).await.unwrap().id.unwrap();
@@ -92,7 +99,8 @@ async fn a_data_directory_follows_a_restore_of_its_own_cluster_only() {
 
 #[tokio::test]
 async fn a_note_of_an_earlier_program_puts_the_id_back_unless_the_bucket_is_empty() {
-    let (directory, bucket) = (tempfile::tempdir().unwrap(), Bucket::memory());
+    let directory = tempfile::tempdir().unwrap();
+    let bucket = Bucket::memory();
     std::fs::write(directory.path().join("cluster.json"), r#"{"version":1,"id":"00ff","bucket":"memory"}"#)
         .unwrap();
     let start = || Identity::new(&bucket, "").with_home(directory.path()).complete(&bucket);

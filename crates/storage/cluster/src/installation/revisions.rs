@@ -78,7 +78,8 @@ async fn read_once(bucket: &Bucket) -> Result<StoredRevisions> {
 
 /// Stores `revision`. Returns false if another writer has taken its number.
 pub async fn write(bucket: &Bucket, revision: &Revision) -> Result<bool> {
-    let (name, bytes) = (object_name(revision.number), checked_json::encode(MAGIC, &revision.description)?);
+    let name = object_name(revision.number);
+    let bytes = checked_json::encode(MAGIC, &revision.description)?;
     bucket.unless_away(bucket.create(&name, bytes.into())).await
 }
 

@@ -63,7 +63,8 @@ async fn concurrent_changes_are_all_kept_and_few_objects_stay() {
 
 #[tokio::test(start_paused = true)]
 async fn the_disk_has_the_record_during_an_outage_and_puts_back_a_lost_one() {
-    let (bucket, disk) = (Bucket::memory(), Bucket::memory());
+    let bucket = Bucket::memory();
+    let disk = Bucket::memory();
     add(&*InstallationRecord::open(&connect(&bucket, &disk)).await, "a").await.unwrap();
     let connection = connect(&bucket, &disk);
     connection.set_connection(Connection::Hangs);

@@ -126,7 +126,8 @@ mod tests {
         let clock = Clock::manual(1_700_000_000_000_000_000);
         let list =
             |name: &str| BucketList { clock: clock.clone(), ..BucketList::new(bucket.clone(), name.into()) };
-        let (a, b) = (list("a"), list("b"));
+        let a = list("a");
+        let b = list("b");
         assert!(a.update("a:1").await.unwrap().is_empty());
         assert_eq!(b.update("b:1").await.unwrap(), ["a:1"]);
         assert!(a.update("a:1").await.unwrap().is_empty(), "it looks again after a minute only");

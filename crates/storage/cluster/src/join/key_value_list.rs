@@ -86,7 +86,8 @@ impl KeyValueList {
             "consul" => Box::new(Consul::new(&config.consul, http)),
             _ => return Ok(None),
         };
-        let (prefix, own_name) = (format!("{}trefoil/", config.prefix), own_name.clone());
+        let prefix = format!("{}trefoil/", config.prefix);
+        let own_name = own_name.clone();
         Ok(Some(Self { store, prefix, own_name, clock, read: Mutex::default() }))
     }
 

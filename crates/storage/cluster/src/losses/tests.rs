@@ -1,7 +1,8 @@
 use super::*;
 
 fn with_blocks(missing: u64) -> Losses {
-    let (bucket, names) = (Bucket::memory(), vec!["logs/1970-01-01/ab.block".to_owned()]);
+    let bucket = Bucket::memory();
+    let names = vec!["logs/1970-01-01/ab.block".to_owned()];
     bucket.set_lost_blocks("logs", Some(LostBlocks { missing, names, ..LostBlocks::default() }));
     let sent = serde_json::to_string(&Losses::of(&"a".into(), &bucket)).unwrap();
     serde_json::from_str(&sent).unwrap()

@@ -191,7 +191,8 @@ fn a_restarted_node_replaces_its_old_record() {
 
 #[test]
 fn the_older_of_two_processes_with_one_name_learns_of_the_other() {
-    let (mut old, new) = (Membership::new(member("a", 1), 0), Membership::new(member("a", 2), 0));
+    let mut old = Membership::new(member("a", 1), 0);
+    let new = Membership::new(member("a", 2), 0);
     let reply = new.reply(&old.digest(), 0);
     let conflict = old.merge(reply.news, 0).unwrap_err();
     assert_eq!(conflict.other.incarnation, 2);
@@ -250,7 +251,8 @@ fn announcements_are_not_relied_on_beside_an_unknown_server() {
 
 #[test]
 fn a_node_knows_for_a_few_rounds_that_it_was_paused() {
-    let (mut node, mut random) = (Membership::new(member("a", 1), 0), StdRng::seed_from_u64(1));
+    let mut node = Membership::new(member("a", 1), 0);
+    let mut random = StdRng::seed_from_u64(1);
     let mut is_waking_around_round = |node: &mut Membership, second: i64| {
         let before = node.is_waking(second * SECOND_NS);
         node.begin_round(second * SECOND_NS, &mut random);

@@ -56,7 +56,8 @@ impl Service for DisksService {
     fn answer(&self, body: Bytes, _timeout: Duration) -> BoxFuture<'_, Result<Bytes>> {
         Box::pin(async move {
             let Call { receiver, disk, reaches, news } = serde_json::from_slice(&body).map_err(damaged)?;
-            let (members, own) = (&self.0, self.0.own());
+            let members = &self.0;
+            let own = self.0.own();
             if receiver != own.incarnation {
                 return Err(Error::unavailable("the process that was queried about disks has ended"));
             }
@@ -77,7 +78,8 @@ pub fn ask_witnesses<'a>(
     members: &'a Members,
 ) -> BoxFuture<'a, Option<Arc<str>>> {
     Box::pin(async move {
-        let (own, mut owner) = (members.own(), None);
+        let own = members.own();
+        let mut owner = None;
         for answer in send_to_all(transport, members, News::default()).await {
             members.reaches().note(&answer.reaches);
             if let Some(disks) = answer.disks {
@@ -113,7 +115,8 @@ pub async fn tell_new_id(transport: &dyn Transport, members: &Members) {
 
 /// Queries the healthy members about this node's disk. Returns the answers that come in time.
 async fn send_to_all(transport: &dyn Transport, members: &Members, news: News) -> Vec<Answer> {
-    let (view, own) = (members.view(), members.own());
+    let view = members.view();
+    let own = members.own();
     let others = view.members().iter().filter(|status| status.is_healthy).map(|status| &status.member);
     let witnesses = others.filter(|member| member.name != own.name);
     let call = |member: &Member| Call { news: news.clone(), ..Call::new(member, own.disk.clone()) };

@@ -68,13 +68,15 @@ mod tests {
 
     #[test]
     fn rows_are_forgotten_when_they_are_in_blocks() {
-        let (ledger, log) = (Ledger::default(), LogName(7));
+        let ledger = Ledger::default();
+        let log = LogName(7);
         let at = |sequence| RecordPosition { segment: 1, sequence };
         ledger.finish(log, at(1), vec!["b".into(), "a".into()]);
         ledger.finish(log, at(3), vec!["a".into()]);
         ledger.finish(log, at(2), vec!["a".into(), "b".into()]);
         let rows = |stored_to, replayed: Option<&str>| {
-            let (name, replayed) = (Some(log.to_string().into()), replayed.map(Arc::from));
+            let name = Some(log.to_string().into());
+            let replayed = replayed.map(Arc::from);
             let state = LogState { name, stored_to, replayed, last: at(9) };
             ledger.rows_in_memory(&state).into_iter().collect::<Vec<_>>()
         };

@@ -68,7 +68,8 @@ async fn no_plan_relies_on_the_own_zone() {
     let members = Members::new(member("a1", "a"), Clock::manual(0));
     let list = Arc::new(DiskList::new(Bucket::memory(), Clock::manual(0)));
     let announcements = Announcements::new(members.clone(), list);
-    let (known, registry) = (members.clone(), Registry::default());
+    let known = members.clone();
+    let registry = Registry::default();
     let replicator =
         Replicator::new(Arc::new(NoTransport), known, Suspects::default(), 3, announcements, &registry);
     for (name, zone) in [("a2", "a"), ("b1", "b"), ("c1", "c")] {
@@ -87,7 +88,8 @@ async fn rows_that_were_taken_alone_stay_announced_until_they_are_stored() {
     members.set_missing_disks(Vec::new());
     let list = Arc::new(DiskList::new(Bucket::memory(), Clock::manual(0)));
     let announcements = Announcements::new(members.clone(), list);
-    let (known, registry) = (members.clone(), Registry::default());
+    let known = members.clone();
+    let registry = Registry::default();
     let replicator =
         Replicator::new(Arc::new(NoTransport), known, Suspects::default(), 3, announcements, &registry);
     let log = LogName(7);

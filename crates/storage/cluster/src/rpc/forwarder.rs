@@ -155,7 +155,8 @@ fn finish(
                 Ok((client, server)) => (client, server),
                 Err(error) => return tracing::debug!(%error, "a forwarded websocket did not open"),
             };
-            let (mut client, mut server) = (TokioIo::new(client), TokioIo::new(server));
+            let mut client = TokioIo::new(client);
+            let mut server = TokioIo::new(server);
             // An error means that one side is gone, which ends the other one, too.
             let _ = tokio::io::copy_bidirectional(&mut client, &mut server).await;
         });

@@ -322,7 +322,8 @@ fn tls_from_files(config: &MemberlistConfig) -> Result<Tls> {
     for certificate in read_certificates(&config.tls_ca_path).map_err(|e| authority_error(&e))? {
         roots.add(certificate).map_err(|e| authority_error(&e))?;
     }
-    let (roots, provider) = (Arc::new(roots), Arc::new(provider::default_provider()));
+    let roots = Arc::new(roots);
+    let provider = Arc::new(provider::default_provider());
     let mismatch = |error: rustls::Error| unusable("tls_cert_path", &config.tls_cert_path, &error);
     let client_verifier =
         WebPkiClientVerifier::builder_with_provider(roots.clone(), provider.clone()).build();

@@ -181,7 +181,9 @@ async fn accept(
                 continue;
             }
         };
-        let (security, router, watcher) = (security.clone(), router.clone(), graceful.watcher());
+        let security = security.clone();
+        let router = router.clone();
+        let watcher = graceful.watcher();
         base::task::spawn_job("rpc_server_connection", async move {
             match security.accept(stream, ACCEPT_TIMEOUT).await {
                 Ok(stream) => serve(stream, router, watcher).await,

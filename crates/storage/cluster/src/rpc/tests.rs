@@ -53,7 +53,8 @@ impl Service for Echo {
 async fn node(security: Security) -> (String, Arc<Echo>) {
     let server = Server::bind(&["127.0.0.1:0".to_owned()], security).await.unwrap();
     let address = server.addresses()[0].to_string();
-    let (echo, services) = (Arc::new(Echo::default()), Services::default());
+    let echo = Arc::new(Echo::default());
+    let services = Services::default();
     services.add("echo", echo.clone());
     let echo_headers = get(|headers: HeaderMap| async move { format!("{headers:?}") });
     services.set_http(Router::new().route("/path", echo_headers));
@@ -113,12 +114,14 @@ async fn work_ends_when_the_sender_leaves_or_gives_up() {
 /// Passes connections on to `target`, and nothing more of their bytes once `is_cut` is set. Counts them.
 async fn relay(target: String, is_cut: Arc<AtomicBool>) -> (String, Arc<AtomicUsize>) {
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let (address, count) = (listener.local_addr().unwrap().to_string(), Arc::new(AtomicUsize::new(0)));
+    let address = listener.local_addr().unwrap().to_string();
+    let count = Arc::new(AtomicUsize::new(0));
     let counted = count.clone();
     tokio::spawn(async move {
         while let Ok((mut client, _)) = listener.accept().await {
             counted.fetch_add(1, Relaxed);
-            let (mut server, is_cut) = (TcpStream::connect(&target).await.unwrap(), is_cut.clone());
+            let mut server = TcpStream::connect(&target).await.unwrap();
+            let is_cut = is_cut.clone();
             tokio::spawn(async move {
                 let copying = tokio::io::copy_bidirectional(&mut client, &mut server);
                 let cut = async {
@@ -179,7 +182,8 @@ async fn requests_go_on_over_new_connections_after_a_break() {
 #[tokio::test]
 async fn requests_wait_until_a_starting_node_has_its_services() {
     let server = Server::bind(&["127.0.0.1:0".to_owned()], Security::plain()).await.unwrap();
-    let (address, services) = (server.addresses()[0].to_string(), Services::default());
+    let address = server.addresses()[0].to_string();
+    let services = Services::default();
     tokio::spawn(server.run(services.clone(), std::future::pending()));
     let client = Client::new(Security::plain());
     let starting = async {

@@ -142,10 +142,13 @@ impl World {
     }
 
     fn write(&mut self, leader: usize) {
-        let (row, followers) = (self.next_row, 1 + self.below(NODES - 2));
+        let row = self.next_row;
+        let followers = 1 + self.below(NODES - 2);
         self.next_row += 1;
         let node = &mut self.nodes[leader];
-        let (log, position, start) = (node.log, node.next, node.start);
+        let log = node.log;
+        let position = node.next;
+        let start = node.start;
         node.next += 1;
         node.records.insert(position, row);
         node.head.insert(position, row);
@@ -360,7 +363,8 @@ impl World {
     }
 
     fn step(&mut self) -> BTreeSet<Row> {
-        let (action, number) = (self.below(100), self.below(NODES));
+        let action = self.below(100);
+        let number = self.below(NODES);
         let is_up = self.nodes[number].is_up;
         match action {
             0..20 if is_up => self.write(number),

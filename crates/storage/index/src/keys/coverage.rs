@@ -55,7 +55,9 @@ impl Coverage {
 
     pub(super) fn decode_unchecked(bytes: &[u8]) -> Option<Self> {
         let input = &mut bytes.strip_prefix(MAGIC)?;
-        let (sequence, mut manifests, mut parts) = (varint::take(input)?, Vec::new(), Vec::new());
+        let sequence = varint::take(input)?;
+        let mut manifests = Vec::new();
+        let mut parts = Vec::new();
         for _ in 0..varint::take(input)? {
             manifests.push(str::from_utf8(varint::take_bytes(input)?).ok()?.to_owned());
         }

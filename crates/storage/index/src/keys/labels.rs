@@ -59,7 +59,8 @@ impl BlockSet {
     }
 
     fn encode(self, out: &mut Vec<u8>) {
-        let (mut bytes, mut end) = (Vec::new(), 0);
+        let mut bytes = Vec::new();
+        let mut end = 0;
         for numbers in self.sorted().0 {
             varint::put(&mut bytes, u64::from(numbers.start - end));
             varint::put(&mut bytes, numbers.len() as u64);

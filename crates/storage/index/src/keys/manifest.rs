@@ -107,7 +107,8 @@ impl Manifest {
     pub(super) fn decode_unchecked(bytes: &[u8]) -> Option<Self> {
         let input = &mut bytes.strip_prefix(MAGIC)?;
         let [version @ (1 | 2)] = take(input)? else { return None };
-        let (mut known_prefixes, mut numbered_prefixes) = (HashSet::new(), Vec::new());
+        let mut known_prefixes = HashSet::new();
+        let mut numbered_prefixes = Vec::new();
         let mut manifest = Self { written_ns: i64::from_le_bytes(take(input)?), ..Self::default() };
         for _ in 0..varint::take(input).filter(|count| *count <= BLOCKS_MAX as u64)? {
             manifest.blocks.push(IndexedBlock {
@@ -163,7 +164,8 @@ fn take_whole_name(input: &mut &[u8], prefixes: &mut HashSet<Arc<String>>) -> Op
 /// it is added to `prefixes`.
 fn take_name(input: &mut &[u8], prefixes: &mut Vec<Arc<String>>) -> Option<BlockName> {
     let code = varint::take(input)?;
-    let (number, has_hash) = (usize::try_from(code >> 1).ok()?, code & 1 == 1);
+    let number = usize::try_from(code >> 1).ok()?;
+    let has_hash = code & 1 == 1;
     if number == prefixes.len() {
         prefixes.push(Arc::new(str::from_utf8(varint::take_bytes(input)?).ok()?.to_owned()));
     }

@@ -87,8 +87,10 @@ impl KeyMerger {
         wanted: impl Fn(&str) -> bool,
         part_bytes: usize,
     ) -> Result<Self> {
-        let (mut blocks, mut numbers, mut parts, mut names) =
-            (Vec::new(), Vec::new(), Vec::new(), HashSet::new());
+        let mut blocks = Vec::new();
+        let mut numbers = Vec::new();
+        let mut parts = Vec::new();
+        let mut names = HashSet::new();
         for (input, index) in indexes.iter().enumerate() {
             let count = blocks.len();
             let renumber = index.blocks.iter().map(|block| {
@@ -132,7 +134,8 @@ impl KeyMerger {
             self.waiting.pop_front().ok_or_else(|| Error::bug("a key index has no more parts"))?;
         let directory = bytes.as_ref().get(part.directory_start as usize..).unwrap_or_default();
         let segments = Directory::new(&part, directory)?.segments().collect();
-        let (bytes, last_key) = (Box::new(bytes), part.first_key);
+        let bytes = Box::new(bytes);
+        let last_key = part.first_key;
         self.open.push(OpenPart { input, bytes, segments, entries: Vec::new(), taken: 0, last_key });
         Ok(())
     }
@@ -209,7 +212,8 @@ impl OpenPart {
             let Some(segment) = self.segments.pop_front() else { break };
             let bytes = (*self.bytes).as_ref().get(segment.range.start as usize..segment.range.end as usize);
             self.entries.resize(SEGMENT_ENTRIES, 0);
-            let (entries, mut count) = (self.entries.as_mut_slice(), 0);
+            let entries = self.entries.as_mut_slice();
+            let mut count = 0;
             segment.decode(bytes.unwrap_or_default(), numbers.len(), |old| {
                 let number = numbers[block_of(old) as usize];
                 // Every entry is written, but `count` only advances past those that are kept. The next entry

@@ -52,13 +52,18 @@ impl PartWriter {
     /// Appends a segment with `entries`, whose keys must be ascending. `blocks` is the number of blocks in the index.
     pub fn add_segment(&mut self, entries: &[u64], blocks: usize) {
         let (Some(first), Some(last)) = (entries.first(), entries.last()) else { return };
-        let (first, last, count) = (stored_key(*first), stored_key(*last), entries.len() as u64);
+        let first = stored_key(*first);
+        let last = stored_key(*last);
+        let count = entries.len() as u64;
         // The Rice parameter is the base-2 logarithm of the mean difference between keys.
-        let (low_bits, block_bits) = (((last - first) / count).max(1).ilog2(), block_bits(blocks));
+        let low_bits = ((last - first) / count).max(1).ilog2();
+        let block_bits = block_bits(blocks);
         // The unary parts add up to less than two bits per entry, and each ends with one more bit.
-        let (start, bits_max) = (self.bytes.len(), entries.len() * (3 + low_bits + block_bits) as usize);
+        let start = self.bytes.len();
+        let bits_max = entries.len() * (3 + low_bits + block_bits) as usize;
         self.bytes.resize(start + bits_max.div_ceil(8) + 8, 0);
-        let (mut bits, mut before) = (BitWriter::new(&mut self.bytes[start..]), first);
+        let mut bits = BitWriter::new(&mut self.bytes[start..]);
+        let mut before = first;
         for entry in entries {
             bits.put_entry(stored_key(*entry) - before, low_bits, u64::from(block_of(*entry)), block_bits);
             before = stored_key(*entry);
@@ -194,7 +199,9 @@ impl Segment {
         if self.low_bits > KEY_BITS || self.entries as usize > SEGMENT_ENTRIES {
             return None;
         }
-        let (mut bits, mut key, block_bits) = (BitReader::new(bytes), self.first_key, block_bits(blocks));
+        let mut bits = BitReader::new(bytes);
+        let mut key = self.first_key;
+        let block_bits = block_bits(blocks);
         for _ in 0..self.entries {
             let (difference, block) = bits.take_entry(self.low_bits, block_bits)?;
             key = key.checked_add(difference).filter(|key| *key <= self.last_key && block < blocks as u64)?;

@@ -39,7 +39,8 @@ impl<'b> BitWriter<'b> {
     /// `block_bits` bits.
     #[inline]
     pub fn put_entry(&mut self, difference: u64, low_bits: u32, block: u64, block_bits: u32) {
-        let (mut zeros, low) = (difference >> low_bits, (difference & ((1 << low_bits) - 1)) << 1 | 1);
+        let mut zeros = difference >> low_bits;
+        let low = (difference & ((1 << low_bits) - 1)) << 1 | 1;
         let bits = zeros + u64::from(1 + low_bits + block_bits);
         if bits <= u64::from(WORD_BITS) {
             return self.put((block << (1 + low_bits) | low) << zeros, bits as u32);

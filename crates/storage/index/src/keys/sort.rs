@@ -31,7 +31,8 @@ impl EntrySorter {
         self.positions.resize(bucket(max) + 1, 0);
         entries.iter().for_each(|entry| self.positions[bucket(*entry)] += 1);
         // Turn the count of each bucket into its start position.
-        let (mut position, mut fullest) = (0, 0u32);
+        let mut position = 0;
+        let mut fullest = 0u32;
         for count in &mut self.positions {
             fullest = fullest.max(*count);
             position += std::mem::replace(count, position);
@@ -46,7 +47,8 @@ impl EntrySorter {
         }
         // An insertion sort orders the few entries within each bucket.
         for from in 1..sorted.len() {
-            let (entry, mut to) = (sorted[from], from);
+            let entry = sorted[from];
+            let mut to = from;
             while to > 0 && sorted[to - 1] > entry {
                 sorted[to] = sorted[to - 1];
                 to -= 1;

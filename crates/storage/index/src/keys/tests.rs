@@ -100,7 +100,8 @@ proptest! {
         writer.add_segment(&entries, BLOCKS_MAX);
         let (meta, bytes) = writer.finish().unwrap();
         let directory = Directory::new(&meta, &bytes[meta.directory_start as usize..]).unwrap();
-        let (segment, mut read) = (directory.segment(0).unwrap(), Vec::new());
+        let segment = directory.segment(0).unwrap();
+        let mut read = Vec::new();
         let collect = |entry| {
             read.push(entry);
             true
@@ -121,7 +122,8 @@ proptest! {
 fn a_changed_byte_is_an_error_or_changes_no_answer() {
     let mut parts = Parts::new();
     let index = index_of(0..3, 4, &mut parts);
-    let (hash, stored) = (index.parts[0].hash, index.encode());
+    let hash = index.parts[0].hash;
+    let stored = index.encode();
     for at in 0..stored.len() {
         let mut changed = stored.clone();
         changed[at] ^= 4;
@@ -153,7 +155,8 @@ fn a_merge_names_the_input_that_is_damaged() {
 #[test]
 fn golden_index() {
     let folder = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("src/keys");
-    let (manifest, part) = (folder.join("golden-v1.manifest"), folder.join("golden-v1.keys"));
+    let manifest = folder.join("golden-v1.manifest");
+    let part = folder.join("golden-v1.keys");
     let mut parts = Parts::new();
     let index = index_of(0..5, 20, &mut parts);
     let golden = Manifest::decode(&std::fs::read(manifest).unwrap()).unwrap();

@@ -35,7 +35,8 @@ fn few_subsets_of_rows_are_cached() {
 #[test]
 fn columns_are_cached_even_if_results_are_not() {
     let fields = FieldProjection::new(model::fields::LineFormat::Json, Vec::new());
-    let (column, result) = (CacheKey::Fields(fields.clone()), CacheKey::FieldsOfRows(fields, 1));
+    let column = CacheKey::Fields(fields.clone());
+    let result = CacheKey::FieldsOfRows(fields, 1);
     for caches_results in [true, false] {
         let page = CachedPage::new(caches_results);
         page.insert(column.clone(), vec![1u32]);

@@ -63,7 +63,8 @@ fn each_match_contains_a_text_in_some_case() {
 
 #[test]
 fn filter_probes_need_a_key_for_each_alternative() {
-    let (long, short) = (Needle::text(b"4bf92f3577b34da6a3ce"), Needle::text(b"deaf 42"));
+    let long = Needle::text(b"4bf92f3577b34da6a3ce");
+    let short = Needle::text(b"deaf 42");
     assert!(line(vec![long.clone()], false).filter_probe().is_some());
     assert!(line(vec![long.clone()], true).filter_probe().is_none());
     assert!(line(vec![long.clone(), short], false).filter_probe().is_none());

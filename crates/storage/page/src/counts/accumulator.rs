@@ -112,7 +112,9 @@ impl CountAccumulator {
         let (metadata, metadata_ends) = self.metadata();
         let mut groups = Vec::new();
         for cells in self.cells.chunk_by(|one, next| one.group == next.group) {
-            let (mut ts_ns, mut contents, mut counts) = (Vec::new(), Vec::new(), Vec::new());
+            let mut ts_ns = Vec::new();
+            let mut contents = Vec::new();
+            let mut counts = Vec::new();
             for cell in cells {
                 let sums = &self.sums[cell.first_sum..][..self.sums_per_cell];
                 for (content, sum) in (0u32..).zip(sums).filter(|(_, sum)| **sum > 0) {
@@ -143,7 +145,8 @@ impl CountAccumulator {
         if self.levels.iter().all(Option::is_none) {
             return Default::default();
         }
-        let (mut metadata, mut ends) = (Vec::new(), Vec::new());
+        let mut metadata = Vec::new();
+        let mut ends = Vec::new();
         for level in &self.levels {
             let set = Labels::from_pairs(level.iter().map(|level| (DETECTED_LEVEL, level.as_str())));
             metadata.extend_from_slice(set.bytes());

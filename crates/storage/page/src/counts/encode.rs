@@ -124,7 +124,8 @@ impl RunCells {
         let mut cells = Self::empty(summary.levels.len() + 1);
         for run_times in run_times {
             // The current cell has the times after `start_ns` and up to `end_ns`.
-            let (mut start_ns, mut end_ns) = (i64::MAX, i64::MIN);
+            let mut start_ns = i64::MAX;
+            let mut end_ns = i64::MIN;
             for (ts_ns, set) in run_times.iter().zip(set_numbers.by_ref()) {
                 let level = summary.set_levels.get(*set as usize).copied().unwrap_or_default();
                 if *ts_ns <= start_ns || *ts_ns > end_ns {
@@ -193,7 +194,8 @@ fn raw_section(summary: &MetadataSummary<'_>, cells: &RunCells, minutes: i64) ->
         list.iter().for_each(|text| varint::put_bytes(&mut out, text));
     }
     varint::put(&mut out, minutes.unsigned_abs());
-    let (mut from, mut last_first) = (0, 0i64);
+    let mut from = 0;
+    let mut last_first = 0i64;
     for end in &cells.run_ends {
         let numbers = cells.numbers.get(from..*end).unwrap_or(&[]);
         from = *end;

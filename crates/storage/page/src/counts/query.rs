@@ -81,7 +81,8 @@ impl<'a> CountQuery<'a> {
         let table = self.table?;
         let cells = table.cells_of(run as usize);
         // Each round handles the table cells `from..to`, which lie in the grid cell that ends at `end_ns`.
-        let (mut from, mut end_ns) = (0, i64::MIN);
+        let mut from = 0;
+        let mut end_ns = i64::MIN;
         while let Some(cell) = cells.numbers.get(from) {
             let first_ns = cell.saturating_mul(table.width_ns).saturating_add(1).max(stats.min_ns);
             // This is usually the next cell of the grid, which saves a division.

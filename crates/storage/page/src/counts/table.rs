@@ -174,7 +174,8 @@ impl CountTable {
         // First cell of each group, and the end of its last cell.
         let mut spans = vec![(i64::MAX, i64::MIN); group_count];
         for (run, group) in groups.iter().enumerate() {
-            let (numbers, span) = (self.cells_of(run).numbers, spans.get_mut(*group as usize)?);
+            let numbers = self.cells_of(run).numbers;
+            let span = spans.get_mut(*group as usize)?;
             *span = (span.0.min(*numbers.first()?), span.1.max(numbers.last()?.checked_add(1)?));
         }
         let mut ends = Vec::with_capacity(group_count);
@@ -202,8 +203,10 @@ impl CountTable {
         let stride = self.stride();
         let mut rows = vec![0u32; ends.last().copied().unwrap_or(0) * stride];
         for (run, group) in groups.iter().enumerate() {
-            let ((_, end_number), end) = (spans.get(*group as usize)?, ends.get(*group as usize)?);
-            let (cells, mut last) = (self.cells_of(run), None::<&[u32]>);
+            let (_, end_number) = spans.get(*group as usize)?;
+            let end = ends.get(*group as usize)?;
+            let cells = self.cells_of(run);
+            let mut last = None::<&[u32]>;
             for (number, cumulative) in cells.numbers.iter().zip(cells.sums.chunks_exact(stride)) {
                 let position = end.checked_sub(usize::try_from(end_number - number).ok()?)?;
                 let sums = rows.get_mut(position * stride..(position + 1) * stride)?;
@@ -220,10 +223,11 @@ impl CountTable {
     /// Returns a copy of the table with the `hidden` rows subtracted. Returns `None` if a hidden row is missing from the counts, which
     /// means that the table is wrong.
     pub fn without(&self, hidden: &HiddenRows) -> Option<Self> {
-        let (mut table, stride) = (self.clone(), self.stride());
+        let mut table = self.clone();
+        let stride = self.stride();
         for (cell, rows) in hidden.cells() {
-            let (cells, number) =
-                (self.cell_range(cell.run), cell.minute.div_euclid(self.width_ns / MINUTE_NS));
+            let cells = self.cell_range(cell.run);
+            let number = cell.minute.div_euclid(self.width_ns / MINUTE_NS);
             let first = cells.start + self.cells.get(cells.clone())?.binary_search(&number).ok()?;
             let level = match &cell.level {
                 Some(level) => 1 + self.levels.iter().position(|known| known == level)?,
@@ -231,7 +235,8 @@ impl CountTable {
             };
             // The counts are cumulative.
             for at in first..cells.end {
-                let (sum, total) = (table.sums.get_mut(at * stride + level)?, table.totals.get_mut(at)?);
+                let sum = table.sums.get_mut(at * stride + level)?;
+                let total = table.totals.get_mut(at)?;
                 (*sum, *total) = (sum.checked_sub(rows)?, total.checked_sub(rows)?);
             }
         }
@@ -261,7 +266,8 @@ impl CountTable {
 
     /// Cells of run `run`.
     pub(super) fn cells_of(&self, run: usize) -> RunCells<'_> {
-        let (Range { start, end }, stride) = (self.cell_range(run as u32), self.stride());
+        let Range { start, end } = self.cell_range(run as u32);
+        let stride = self.stride();
         RunCells {
             numbers: self.cells.get(start..end).unwrap_or(&[]),
             sums: self.sums.get(start * stride..end * stride).unwrap_or(&[]),

@@ -37,7 +37,8 @@ fn columns(rows: &[Row]) -> RowColumns {
 }
 
 fn stats_of(run: &RowColumns) -> RunStats {
-    let (min_ns, max_ns) = (run.ts_ns[0], *run.ts_ns.last().unwrap());
+    let min_ns = run.ts_ns[0];
+    let max_ns = *run.ts_ns.last().unwrap();
     RunStats { min_ns, max_ns, rows: run.len() as u64, bytes: 0 }
 }
 
@@ -194,7 +195,8 @@ proptest! {
         let merged_table = table.merge_runs(&groups, group_count).unwrap();
         let group_stats = |group: u32| {
             let runs = || runs.iter().skip(group as usize).step_by(2).map(stats_of);
-            let (min_ns, max_ns) = (runs().map(|run| run.min_ns).min(), runs().map(|run| run.max_ns).max());
+            let min_ns = runs().map(|run| run.min_ns).min();
+            let max_ns = runs().map(|run| run.max_ns).max();
             let rows = runs().map(|run| run.rows).sum();
             RunStats { min_ns: min_ns.unwrap(), max_ns: max_ns.unwrap(), rows, bytes: 0 }
         };

@@ -29,7 +29,8 @@ fn random(kind: u64, number: u64) -> u64 {
 /// Time of day, and all nine digits of the fraction.
 fn clock(ns: i64) -> (String, String) {
     let seconds = ns.rem_euclid(DAY_NS) / SECOND_NS;
-    let (hours, minutes) = (seconds / 3600, seconds / 60 % 60);
+    let hours = seconds / 3600;
+    let minutes = seconds / 60 % 60;
     (format!("{hours:02}:{minutes:02}:{:02}", seconds % 60), format!("{:09}", ns.rem_euclid(SECOND_NS)))
 }
 
@@ -38,7 +39,8 @@ fn line(format: usize, n: u64, ts_ns: i64, trace: &str, span: &str) -> String {
     let (utc, fraction) = clock(ts_ns);
     // The program has another time zone, and has read its clock a little earlier.
     let (local, local_fraction) = clock(ts_ns + 8 * HOUR_NS - (random(1, n) % 900_000) as i64);
-    let (ms, trimmed) = (&local_fraction[..3], fraction.trim_end_matches('0'));
+    let ms = &local_fraction[..3];
+    let trimmed = fraction.trim_end_matches('0');
     let message =
         ["[pay][Order 17 paid]", "[find][Seat(a=1, b=2) at 09:00:00]", "Failed: bad 500"][n as usize % 3];
     match format {
@@ -130,7 +132,8 @@ fn times_and_ids_of_rows_are_stored_once() {
         assert!(references(&dense).starts_with(expected), "format {format}: {}", references(&dense));
         assert_eq!(dense.page.kind(), PageKind::LineReferences);
         assert!(dense.page.is_dense() && !usual.page.is_dense());
-        let (usual_bytes, dense_bytes) = (usual.body.len(), dense.body.len());
+        let usual_bytes = usual.body.len();
+        let dense_bytes = dense.body.len();
         assert!(dense_bytes + 500 < usual_bytes, "format {format}: {dense_bytes} of {usual_bytes} bytes");
     }
 }
@@ -242,7 +245,8 @@ fn sections_are_compressed_with_more_effort() {
 fn golden_page() {
     let rows = rows(600, u64::MAX, |n| [0, 0, 2, 5][n as usize % 4]);
     let sealed = seal(&rows, BodyEncoding::Columns, true);
-    let (mut entry, mut written) = (Vec::new(), Vec::new());
+    let mut entry = Vec::new();
+    let mut written = Vec::new();
     sealed.page.put(&mut entry);
     for part in [&entry, &sealed.body[..], &sealed.search] {
         varint::put_bytes(&mut written, part);
@@ -263,7 +267,9 @@ fn golden_page() {
 
 /// Directory entry and body of a page whose sections are not compressed, so that damage reaches their decoders.
 fn uncompressed(SealedPage { page, body, .. }: &SealedPage) -> Vec<u8> {
-    let (sections, run_rows, parts) = (page.sections(), page.run_rows(), std::slice::from_ref(body));
+    let sections = page.sections();
+    let run_rows = page.run_rows();
+    let parts = std::slice::from_ref(body);
     let body = PageBody { sections, run_rows, starts: &[0], parts, has_checksums: true, cache: None };
     let mut plain = SectionWriter::default();
     for section in sections.iter().filter(|section| !section.tag.in_search()) {

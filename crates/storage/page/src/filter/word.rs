@@ -75,7 +75,8 @@ impl WordGrams {
         let mut gram = 0u32;
         for byte in text {
             gram = gram << LETTER_BITS | LETTERS[usize::from(*byte)];
-            let (word, bit) = (&mut skipped[(gram >> (SHIFT + 6)) as usize], gram >> SHIFT & 63);
+            let word = &mut skipped[(gram >> (SHIFT + 6)) as usize];
+            let bit = gram >> SHIFT & 63;
             if *word >> bit & 1 == 0 {
                 *word |= 1 << bit;
                 self.keys.push(key(gram));

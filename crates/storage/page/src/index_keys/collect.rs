@@ -181,7 +181,8 @@ impl BlockKeys {
 
     fn add_metadata(&mut self, slices: &[RunSlice<'_>]) {
         let mut recent = RecentTexts::new();
-        let (mut values, mut ends) = (Vec::new(), Vec::new());
+        let mut values = Vec::new();
+        let mut ends = Vec::new();
         for slice in slices {
             for row in slice.range.clone() {
                 let set = match slice.metadata {

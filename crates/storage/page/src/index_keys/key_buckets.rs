@@ -84,7 +84,8 @@ impl KeyBuckets {
 
     /// Returns the distinct keys of all `sets` in ascending order. The bits that no index stores are 0.
     pub fn union<const N: usize>(mut sets: [Self; N]) -> Vec<u64> {
-        let (mut keys, mut all) = (Vec::with_capacity(sets.iter().map(|set| set.len).sum()), Vec::new());
+        let mut keys = Vec::with_capacity(sets.iter().map(|set| set.len).sum());
+        let mut all = Vec::new();
         for at in 0..BUCKETS {
             all.clear();
             all.extend(sets.iter_mut().filter_map(|set| set.buckets.get_mut(at)).flat_map(std::mem::take));

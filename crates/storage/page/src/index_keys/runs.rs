@@ -50,7 +50,8 @@ impl<'t> Lines<'t> {
         mut visit: impl FnMut(&'t [u8], Range<usize>),
     ) {
         // The text has no separators, so a run of bits can span several lines. Split it at the line ends.
-        let (mut lines, mut line) = (self.places(), 0..0);
+        let mut lines = self.places();
+        let mut line = 0..0;
         for_each_run_of_bits::<LEN_MIN>(bitmap, |mut run| {
             while run.len() >= LEN_MIN {
                 while line.end <= run.start {
@@ -87,7 +88,8 @@ impl ByteBitmaps {
         self.digits.clear();
         for chunk in chunks.iter().chain(&last) {
             // The compiler turns this loop into vector instructions.
-            let (mut id_bytes, mut digits) = ([0; WORD_BYTES], [0; WORD_BYTES]);
+            let mut id_bytes = [0; WORD_BYTES];
+            let mut digits = [0; WORD_BYTES];
             for ((byte, id_byte), digit) in chunk.iter().zip(&mut id_bytes).zip(&mut digits) {
                 let is_digit = byte.wrapping_sub(b'0') < 10;
                 let is_letter = (byte | 0x20).wrapping_sub(b'a') < 26;
@@ -114,7 +116,8 @@ fn for_each_run_of_bits<const LEN_MIN: usize>(bitmap: &[u64], mut visit: impl Fn
     let mut bit_before = 0;
     for (at, words) in bitmap.windows(2).enumerate() {
         // A bit of `long` remains set if it starts a run of at least `len` set bits.
-        let (mut long, mut len) = (u128::from(words[0]) | u128::from(words[1]) << u64::BITS, 1);
+        let mut long = u128::from(words[0]) | u128::from(words[1]) << u64::BITS;
+        let mut len = 1;
         while len < LEN_MIN {
             let step = len.min(LEN_MIN - len);
             long &= long >> step;

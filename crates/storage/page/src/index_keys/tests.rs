@@ -96,7 +96,8 @@ proptest! {
         let columns = RowColumns::from_rows(rows.iter().zip(&metadata).map(|((line, _), metadata)| {
             RowRef { ts_ns: 0, body: line.as_bytes(), metadata: metadata.as_ref() }
         }));
-        let (skipped, end) = (skipped.min(rows.len()), rows.len());
+        let skipped = skipped.min(rows.len());
+        let end = rows.len();
         let slices = [skipped..cut.clamp(skipped, end), cut.clamp(skipped, end)..end].map(|range| RunSlice::new(&columns, range));
         let expected: Vec<_> = all_naive_keys(signal, columns.rows().skip(skipped)).into_iter().map(stored).collect();
         prop_assert_eq!(collect(signal, &slices, 1 << 20), (expected, absent_classes(signal)));
@@ -104,7 +105,8 @@ proptest! {
 
     #[test]
     fn a_long_span_has_a_key_of_each_time_at_which_it_runs(start_ns: i64, random in 0..i64::MAX, shift in 0..28u32, part in 1..9i64) {
-        let (duration_ns, mut body) = (random >> shift, Vec::new());
+        let duration_ns = random >> shift;
+        let mut body = Vec::new();
         model::span::Span { duration_ns, ..Default::default() }.encode_body(&mut body);
         let rows = RowColumns::from_rows([i64::MIN, start_ns].map(|ts_ns| RowRef { ts_ns, body: &body, metadata: model::LabelsRef::EMPTY }));
         let (keys, _) = collect(Signal::Span, &[RunSlice::new(&rows, 1..2)], 1 << 20);
@@ -178,8 +180,8 @@ fn a_field_is_in_the_text_in_an_escape_in_a_label_or_in_metadata() {
 
 #[test]
 fn a_word_rules_out_only_blocks_that_have_the_keys_of_their_attributes() {
-    let (line, metadata) =
-        (b"order failed", Labels::from_pairs([("exception_message", "Deadlock detected")]));
+    let line = b"order failed";
+    let metadata = Labels::from_pairs([("exception_message", "Deadlock detected")]);
     let may_have = |keys: &[u64], word: &str| {
         let filter = model::RecordFilter::of_word(word, false).unwrap();
         may_match(keys, &required(Signal::Line, Predicate::Record(filter.into())))
@@ -222,7 +224,8 @@ proptest! {
         let mut keys = BlockKeys::new(Signal::Line, 4 << 20);
         keys.add_label("app", "shop");
         keys.add_page(&slices, crate::seal_with(Signal::Line, &slices, options).unwrap().line_keys);
-        let ((found, missing), expected) = (keys.finish(1 << 20), collect(Signal::Line, &slices, 1 << 20));
+        let (found, missing) = keys.finish(1 << 20);
+        let expected = collect(Signal::Line, &slices, 1 << 20);
         prop_assert_eq!(missing, expected.1);
         prop_assert!(expected.0.iter().all(|key| found.binary_search(key).is_ok()));
     }
@@ -272,7 +275,8 @@ fn a_span_has_the_key_of_its_trace_and_of_no_other() {
 /// Stored indexes have these keys. With other ones, queries would miss rows.
 #[test]
 fn keys_never_change() {
-    let (line, metadata) = (b"Paid 4bf92f3577b34da6a3ce929d0e0e4736", Labels::from_pairs([("user", "7")]));
+    let line = b"Paid 4bf92f3577b34da6a3ce929d0e0e4736";
+    let metadata = Labels::from_pairs([("user", "7")]);
     let row = RowRef { ts_ns: 0, body: line, metadata: metadata.as_ref() };
     let signals = [Signal::Line, Signal::Span];
     let keys: Vec<u64> =

@@ -92,7 +92,8 @@ impl ProjectedLines {
         if let Some(numbers) = &self.numbers {
             return Self::of_numbers(ids, numbers.select(&old_indexes));
         }
-        let (mut bytes, mut ends) = (Vec::new(), Vec::with_capacity(old_indexes.len()));
+        let mut bytes = Vec::new();
+        let mut ends = Vec::with_capacity(old_indexes.len());
         for index in old_indexes {
             bytes.extend_from_slice(text_at(&self.bytes, &self.ends, index as usize));
             ends.push(bytes.len() as u32);
@@ -155,7 +156,8 @@ impl Reader<'_> {
         testers: &[FieldTester],
         rows: Positions<'_>,
     ) -> Result<Option<ProjectedLines>> {
-        let (table, literals) = (&self.lines().table, &self.lines().literals);
+        let table = &self.lines().table;
+        let literals = &self.lines().literals;
         let Some(alphabets) = self.streams.alphabets(table.columns.len())? else { return Ok(None) };
         let template_ids = &self.template_ids(table)?;
         // A page may have the lines of many streams, of which a query selects few.

@@ -91,7 +91,8 @@ impl PageTemplates {
         let mut input = section.as_slice();
         let headers = streams::take_headers(&mut input)?;
         let stream_locations = locate_streams(headers.iter().copied()).into();
-        let (section_len, table_start) = (section.len(), section.len() - input.len());
+        let section_len = section.len();
+        let table_start = section.len() - input.len();
         section.resize(section_len + PADDING_BYTES, 0);
         let page = Self::new(
             LineTable::read(&Bytes::from(section).slice(table_start..), &headers)?,

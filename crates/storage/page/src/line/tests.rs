@@ -245,7 +245,8 @@ proptest! {
         };
         let mut start = 0;
         for (row, end) in rows.iter().zip(ends) {
-            let (line, tail) = (&lines[*row as usize], &bytes[std::mem::replace(&mut start, end as usize)..end as usize]);
+            let line = &lines[*row as usize];
+            let tail = &bytes[std::mem::replace(&mut start, end as usize)..end as usize];
             let first = memchr::memmem::find(line, word).unwrap_or(line.len());
             prop_assert!(line.ends_with(tail) && tail.len() >= line.len() - first, "{:?}", tail);
         }
@@ -407,7 +408,8 @@ fn names_are_split_into_parts() {
     };
     let mut line = || {
         let space = ["shop", "kube-system", "monitoring"][below(3) as usize];
-        let (set, pod) = (below(40) * 2741, below(60) * 611);
+        let set = below(40) * 2741;
+        let pod = below(60) * 611;
         format!("pod=\"{space}/web-{set:05x}-{pod:05x}\" is up").into_bytes()
     };
     let lines: Vec<Vec<u8>> = (0..3000).map(|_| line()).collect();

@@ -258,7 +258,8 @@ impl Encoder<'_> {
         let may_split_ids = |template: usize| {
             let literals = templates.literals(template);
             literals.windows(2).enumerate().any(|(at, pair)| {
-                let (last, first) = (pair[0].bytes_in(text).last(), pair[1].bytes_in(text).first());
+                let last = pair[0].bytes_in(text).last();
+                let first = pair[1].bytes_in(text).first();
                 let has_adjacent_values = first.is_none() && at + 2 < literals.len();
                 has_adjacent_values || [last, first].into_iter().flatten().any(|byte| gram::is_id_byte(*byte))
             })

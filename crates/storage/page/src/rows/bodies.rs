@@ -101,7 +101,8 @@ pub fn search_columns(
     row_count: usize,
     condition: &TextCondition,
 ) -> Result<Option<ColumnMatches>> {
-    let (mut candidates, mut certain) = (Bitmap::new(row_count), Bitmap::new(row_count));
+    let mut candidates = Bitmap::new(row_count);
+    let mut certain = Bitmap::new(row_count);
     for pattern in &condition.patterns {
         match pattern {
             TextPattern::Text(needle) if needle.bytes().is_empty() => certain.insert_range(0..row_count),
@@ -134,7 +135,8 @@ fn search_expression(
     let Some(RequiredTexts { any_of, is_lowercase }) = expression.required_texts() else { return Ok(None) };
     let lowercase = is_lowercase.then(|| columns.to_lowercase()).transpose()?;
     let searched = lowercase.as_ref().unwrap_or(columns);
-    let (mut candidates, mut places) = (Bitmap::new(row_count), Vec::new());
+    let mut candidates = Bitmap::new(row_count);
+    let mut places = Vec::new();
     for text in any_of {
         let Some(rows) = searched.find(&memchr::memmem::Finder::new(text))? else { return Ok(None) };
         if expression.is_unanchored && !rows.is_empty() {
@@ -145,8 +147,8 @@ fn search_expression(
     if places.iter().any(|places| matches!(places, AnchorPlaces::Anywhere)) {
         places = vec![AnchorPlaces::Anywhere];
     }
-    let (mut certain, is_match) =
-        (Bitmap::new(row_count), |part: &[u8]| expression.regex.matches_valid_part(part));
+    let mut certain = Bitmap::new(row_count);
+    let is_match = |part: &[u8]| expression.regex.matches_valid_part(part);
     for places in places {
         certain.union_with(&columns.find_certain_matches(&is_match, places)?);
     }
@@ -271,7 +273,8 @@ impl<'b> BodyReader<'b> {
         else {
             return Ok(());
         };
-        let (restored, all) = (TextBlock { bytes, ends }, TextBlock { bytes: &[], ends: all });
+        let restored = TextBlock { bytes, ends };
+        let all = TextBlock { bytes: &[], ends: all };
         let mut rows = rows.iter().enumerate();
         if rows.all(|(at, row)| restored.length(at) == all.length(*row as usize)) {
             return Ok(());
@@ -351,7 +354,8 @@ impl<'b> BodyReader<'b> {
         let Some(lines) = self.lines() else { return Ok(None) };
         let positions: Vec<u32> = rows.iter(0..self.body_ends.rows()).map(|row| row as u32).collect();
         let Some((bytes, ends)) = lines.rebuild_tails(&positions, word)? else { return Ok(None) };
-        let (tails, mut failing) = (TextBlock { bytes: &bytes, ends: &ends }, rows.to_empty());
+        let tails = TextBlock { bytes: &bytes, ends: &ends };
+        let mut failing = rows.to_empty();
         for (at, row) in positions.into_iter().enumerate() {
             if regex.is_match(tails.row(at)) == condition.negated {
                 failing.insert(row as usize);

@@ -45,7 +45,9 @@ pub fn prefers_columns(text: &[u8], lengths: &[u32], column_bytes: usize) -> Res
 /// Whether more than half of a sample of the lines have fields.
 fn mostly_have_fields(text: &[u8], lengths: &[u32]) -> bool {
     const SAMPLED_LINES: usize = 32;
-    let (mut start, mut sampled, mut with_fields) = (0, 0, 0);
+    let mut start = 0;
+    let mut sampled = 0;
+    let mut with_fields = 0;
     for group in lengths.chunks(lengths.len().div_ceil(SAMPLED_LINES).max(1)) {
         sampled += 1;
         with_fields += usize::from(text.get(start..start + group[0] as usize).is_some_and(has_fields));

@@ -116,7 +116,8 @@ impl TextColumn {
 
     /// Texts at `positions`.
     fn select(&self, positions: &[u32]) -> Self {
-        let (mut bytes, mut ends) = (Vec::new(), Vec::new());
+        let mut bytes = Vec::new();
+        let mut ends = Vec::new();
         if !self.ends.is_empty() {
             for at in positions {
                 bytes.extend_from_slice(self.get(*at as usize));
@@ -224,7 +225,8 @@ impl ContentDictionary {
             let body_positions = ids.firsts.iter().map(|first| value(&self.ids.ids, first) as u32);
             self.bodies = self.bodies.select(&body_positions.collect::<Vec<_>>());
         }
-        let (mut bytes, mut ends) = (Vec::new(), Vec::new());
+        let mut bytes = Vec::new();
+        let mut ends = Vec::new();
         for first in &ids.firsts {
             bytes.extend_from_slice(metadata.canonical_bytes(value(&sets, first)));
             ends.push(bytes.len() as u32);
@@ -336,15 +338,16 @@ impl ContentDictionary {
         let cell_of = |ts_ns: i64| {
             ts_ns.max(first_end_ns).abs_diff(first_end_ns).div_ceil(grid.width_ns.unsigned_abs())
         };
-        let (cell_count, content_count) =
-            (usize::try_from(cell_of(last_ns)).ok()?.checked_add(1)?, self.ids.firsts.len());
+        let cell_count = usize::try_from(cell_of(last_ns)).ok()?.checked_add(1)?;
+        let content_count = self.ids.firsts.len();
         let row_count: usize = runs.iter().map(ExactSizeIterator::len).sum();
         // One counter for each cell and content, unless that is more counters than rows.
         let mut counts = vec![0u32; cell_count.checked_mul(content_count).filter(|size| *size <= row_count)?];
         // Each cell is represented by the time of one of its rows, because the cell's edges may lie outside the requested range.
         let mut cells_ns = vec![0; cell_count];
         for run in runs {
-            let (mut cell_start, mut cell_end_ns) = (0, None);
+            let mut cell_start = 0;
+            let mut cell_end_ns = None;
             for (at, id) in run.clone().zip(self.ids.ids.get(run)?) {
                 let row_ns = self.rows.time(ts_ns, at);
                 if cell_end_ns.is_none_or(|end_ns| row_ns > end_ns) {
@@ -359,7 +362,8 @@ impl ContentDictionary {
                 *counts.get_mut(cell_start + *id as usize)? += 1;
             }
         }
-        let (mut times_ns, mut contents) = (Vec::new(), Vec::new());
+        let mut times_ns = Vec::new();
+        let mut contents = Vec::new();
         for (cell_ns, counts) in cells_ns.into_iter().zip(counts.chunks(content_count)) {
             contents.extend((0..).zip(counts).filter(|(_, count)| **count > 0).map(|(id, _)| id));
             times_ns.resize(contents.len(), cell_ns);
@@ -372,7 +376,8 @@ impl ContentDictionary {
     /// Returns the time of the first row in `range`, a range of returned rows, if all these rows lie in one
     /// cell of the grid.
     fn cell_ns(&self, range: &Range<usize>, ts_ns: &[i64]) -> Option<i64> {
-        let (first, last) = (self.rows.time(ts_ns, range.start), self.rows.time(ts_ns, range.end - 1));
+        let first = self.rows.time(ts_ns, range.start);
+        let last = self.rows.time(ts_ns, range.end - 1);
         self.grid.filter(|grid| grid.is_one_cell(first, last)).map(|_| first)
     }
 
@@ -387,7 +392,8 @@ impl ContentDictionary {
         self.renumbered_runs += 1;
         self.positions_in_run.resize(self.ids.firsts.len(), (0, 0));
         let ids = self.ids.ids.get(range.clone()).unwrap_or(&[]);
-        let (mut contents, mut old_ids) = (Vec::with_capacity(ids.len()), Vec::new());
+        let mut contents = Vec::with_capacity(ids.len());
+        let mut old_ids = Vec::new();
         for id in ids {
             let Some(position) = self.positions_in_run.get_mut(*id as usize) else { continue };
             if position.0 != self.renumbered_runs {

@@ -81,7 +81,8 @@ impl<'a> ValueColumn<'a> {
     /// # Errors
     /// See [`SectionWriter::add`].
     pub fn write_dictionary(&self, tag: Tag, set_count: usize, out: &mut SectionWriter) -> Result<()> {
-        let (mut codes, mut next) = (vec![NONE; set_count], 0);
+        let mut codes = vec![NONE; set_count];
+        let mut next = 0;
         for (set, number) in &self.entries {
             let is_new = *number == next;
             next += u32::from(is_new);
@@ -161,7 +162,8 @@ pub fn read_values(raw: &[u8], count_max: usize) -> Result<DistinctValues> {
 pub fn read(raw: &[u8], set_count: usize) -> Result<OptionalTexts> {
     let DictionaryParts { by_code, values, codes } = split(raw, set_count)?;
     let mut spans = vec![(1, 0); set_count];
-    let (mut next, mut restored_bytes) = (FIRST_KNOWN, 0);
+    let mut next = FIRST_KNOWN;
+    let mut restored_bytes = 0;
     for (span, code) in spans.iter_mut().zip(planes::decode(codes, set_count)?) {
         let is_new = code == NEW;
         // `next` is the code that the next new value gets, so a code from `next` upwards refers to a value

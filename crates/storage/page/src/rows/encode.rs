@@ -100,7 +100,9 @@ pub fn encode(signal: Signal, rows: &RowBuffer<'_>, options: SealOptions) -> Res
     }
     writer.add_planes(LENGTHS_TAG, lengths)?;
     metadata.write(&mut writer)?;
-    let (mut filter_keys, mut has_references, mut parts) = (PageFilterKeys::default(), false, None);
+    let mut filter_keys = PageFilterKeys::default();
+    let mut has_references = false;
+    let mut parts = None;
     let mut bounds = FieldBounds::default();
     let has_columns = match (samples, signal) {
         (Some(samples), _) => {
@@ -287,7 +289,8 @@ fn trace_id_keys<'a>(bodies: &'a [u8], lengths: &'a [u32]) -> impl Iterator<Item
 
 /// Grams of the words of all lines.
 fn word_grams(text: &[u8], lengths: &[u32]) -> WordGrams {
-    let (mut grams, mut rest) = (WordGrams::default(), text);
+    let mut grams = WordGrams::default();
+    let mut rest = text;
     for length in lengths {
         let Some((line, later)) = rest.split_at_checked(*length as usize) else { break };
         grams.add(line);

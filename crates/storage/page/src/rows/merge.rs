@@ -72,7 +72,8 @@ fn visit_while<'a>(
 /// Whether the concatenated rows of `inputs` are sorted by time, and those with equal times have different
 /// bodies. [`sort`] would then only copy them.
 pub fn are_sorted_and_distinct(inputs: &[&RowColumns]) -> bool {
-    let (mut last_ns, mut same_time) = (i64::MIN, Vec::<&[u8]>::new());
+    let mut last_ns = i64::MIN;
+    let mut same_time = Vec::<&[u8]>::new();
     for row in inputs.iter().flat_map(|rows| rows.rows()) {
         if row.ts_ns != last_ns {
             if row.ts_ns < last_ns || !are_distinct(&same_time) {

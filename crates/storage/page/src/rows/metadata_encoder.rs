@@ -194,7 +194,8 @@ impl<'a> MetadataEncoder<'a> {
         }
         let names: Vec<&[u8]> = columns.iter().map(|column| column.name).collect();
         if has_rest {
-            let (mut rest, mut others) = (ColumnWriter::default(), Vec::new());
+            let mut rest = ColumnWriter::default();
+            let mut others = Vec::new();
             for set in self.sets() {
                 others.clear();
                 let pairs = set.iter().filter(|(name, _)| names.binary_search(name).is_err());

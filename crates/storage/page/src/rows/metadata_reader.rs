@@ -135,7 +135,8 @@ impl MetadataReader {
         let column = |tag: Tag, dictionary: Option<Tag>, is_needed: bool| {
             if is_needed {
                 body.get_or_decode(CacheKey::Metadata(tag), || {
-                    let (dictionary, mut raw) = (dictionary.filter(|tag| body.has(*tag)), Vec::new());
+                    let dictionary = dictionary.filter(|tag| body.has(*tag));
+                    let mut raw = Vec::new();
                     body.decode(dictionary.unwrap_or(tag), &mut raw)?;
                     match dictionary {
                         Some(_) => dictionary_column::read(&raw, sets.count),
@@ -150,7 +151,8 @@ impl MetadataReader {
         let columns = names.iter().enumerate().map(named).collect::<Result<_>>()?;
         let rest = column(REST_TAG, None, has_rest)?;
         let returned_names = returned_names.map(<[String]>::to_vec);
-        let (canonical, canonical_spans) = (Vec::new(), Vec::new());
+        let canonical = Vec::new();
+        let canonical_spans = Vec::new();
         Ok(Some(Self { sets, names, columns, rest, returned_names, canonical, canonical_spans }))
     }
 
@@ -234,7 +236,8 @@ impl MetadataReader {
         if matches_none {
             numbers.push(0);
         }
-        let (mut values, mut results) = (Vec::with_capacity(TESTED_TOGETHER), [false; TESTED_TOGETHER]);
+        let mut values = Vec::with_capacity(TESTED_TOGETHER);
+        let mut results = [false; TESTED_TOGETHER];
         for start in (0..self.sets.count).step_by(TESTED_TOGETHER) {
             let indexes = start..self.sets.count.min(start + TESTED_TOGETHER);
             let mut has_value = [false; TESTED_TOGETHER];

@@ -182,7 +182,8 @@ impl PageScan {
         for CandidateRun { rows, .. } in &mut self.candidates {
             let limited = request.limit_rows(matching.iter(rows.clone()).count());
             let mut limited_rows = matching.iter(rows.clone()).skip(limited.start).take(limited.len());
-            let (first, last) = (limited_rows.next(), limited_rows.last());
+            let first = limited_rows.next();
+            let last = limited_rows.last();
             *rows = first.map_or(rows.start..rows.start, |first| first..last.unwrap_or(first) + 1);
         }
         self.retain_candidates(matching);

@@ -122,8 +122,9 @@ impl<'a> RowBuffer<'a> {
     }
 
     pub fn runs(&self) -> impl Iterator<Item = BufferedRun<'_>> {
-        let (mut ts_ns, mut lengths, mut text) =
-            (self.ts_ns.as_slice(), self.lengths.as_slice(), &*self.text);
+        let mut ts_ns = self.ts_ns.as_slice();
+        let mut lengths = self.lengths.as_slice();
+        let mut text = &*self.text;
         self.run_rows.iter().map_while(move |rows| {
             let run_ts_ns = ts_ns.split_off(..*rows as usize)?;
             let run_lengths = lengths.split_off(..*rows as usize)?;
@@ -170,7 +171,8 @@ fn join_bodies<'a>(slices: &[RunSlice<'a>]) -> Result<Cow<'a, [u8]>> {
 
 /// Returns the canonical metadata bytes of each row, for a slice whose `rows` hold the metadata themselves.
 fn row_metadata<'a>(slice: &RunSlice<'a>) -> impl Iterator<Item = &'a [u8]> + use<'a> {
-    let (columns, range): (_, &Range<usize>) = (slice.rows, &slice.range);
+    let columns = slice.rows;
+    let range: &Range<usize> = &slice.range;
     let mut start = byte_range(&columns.metadata_ends, range).start;
     let ends = columns.metadata_ends.get(range.clone()).unwrap_or(&[]);
     let rows_without_metadata = if ends.is_empty() { range.len() } else { 0 };

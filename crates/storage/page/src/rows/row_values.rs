@@ -19,7 +19,8 @@ impl RowValues for PageBody<'_> {
         mut convert: impl FnMut(Option<&[u8]>) -> Result<T>,
     ) -> Result<bool> {
         let Some(metadata) = MetadataReader::open_name(self, name)? else { return Ok(false) };
-        let (value_of, mut last) = (metadata.values_of(name), None);
+        let value_of = metadata.values_of(name);
+        let mut last = None;
         for row in rows {
             let set = metadata.row_number(*row as usize);
             let result = match last {

@@ -330,7 +330,8 @@ impl PageScan {
 
     /// Returns the rows of `matching` whose metadata matches the filter of `condition`, or `None` if no metadata does.
     fn metadata_hits(&self, condition: &TextCondition, matching: &Bitmap) -> Option<Bitmap> {
-        let (record, metadata) = (condition.record.as_ref()?, self.metadata.as_ref()?);
+        let record = condition.record.as_ref()?;
+        let metadata = self.metadata.as_ref()?;
         let sets = Some(metadata.sets_with_hit(record)).filter(|sets| !sets.is_empty())?;
         let mut hits = Bitmap::of_numbers(metadata.row_numbers(), &sets, metadata.set_count() + 1);
         hits.intersect_with(matching);
@@ -440,7 +441,8 @@ fn collect_ends(bodies: &BodyReader<'_>, range: &Range<usize>, matching: Option<
 
 /// Returns the concatenated canonical metadata of `rows` and the end offset for each row. The offsets are empty if no row has metadata.
 fn collect_metadata(metadata: &mut MetadataReader, rows: impl Iterator<Item = usize>) -> (Bytes, Vec<u32>) {
-    let (mut bytes, mut ends) = (Vec::new(), Vec::new());
+    let mut bytes = Vec::new();
+    let mut ends = Vec::new();
     for row in rows {
         bytes.extend_from_slice(metadata.canonical_bytes(metadata.row_number(row)));
         ends.push(bytes.len() as u32);

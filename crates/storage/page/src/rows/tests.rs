@@ -222,7 +222,8 @@ proptest! {
 #[test]
 fn rows_with_equal_times_keep_their_order() {
     let row = |text: &str| Row { ts_ns: 5, text: text.into(), metadata: Labels::default() };
-    let (first, second) = (sorted(&[row("z"), row("b")]), sorted(&[row("y"), row("b"), row("a")]));
+    let first = sorted(&[row("z"), row("b")]);
+    let second = sorted(&[row("y"), row("b"), row("a")]);
     let (merged, dropped) = merge(&[&first, &second]);
     let texts: Vec<&[u8]> = merged.rows().map(|row| row.body).collect();
     assert_eq!((texts.as_slice(), dropped), ([&b"z"[..], b"b", b"y", b"a"].as_slice(), 1));
@@ -243,7 +244,8 @@ fn many_rows_with_equal_times_have_no_duplicates() {
 fn long_runs_and_many_names_round_trip() {
     let run = |rows: i64, seed: i64| {
         let row = |n: i64| {
-            let (name, value) = (format!("name{:03}", n % 90), format!("{}", n / 7));
+            let name = format!("name{:03}", n % 90);
+            let value = format!("{}", n / 7);
             let metadata =
                 Labels::from_pairs([(name.as_str(), value.as_str()), ("trace_id", "t"), ("zone", "z")]);
             Row { ts_ns: n * 1_000_000 + seed, text: format!("line {n} of {seed}").into_bytes(), metadata }

@@ -136,7 +136,8 @@ fn search(
     mut visit: impl FnMut(usize, usize),
 ) {
     let bytes = texts.byte_range(range);
-    let (mut at, mut row) = (bytes.start, range.start);
+    let mut at = bytes.start;
+    let mut row = range.start;
     while let Some(offset) = texts.bytes.get(at..bytes.end).and_then(&find) {
         let start = at + offset;
         row += texts.ends.get(row..range.end).map_or(0, |ends| count_ends_before(ends, start));

@@ -179,7 +179,8 @@ fn decode_rises(
         true => return Err(corrupt()),
         false => codec::decompress_numbers(column, &mut rises)?,
     }
-    let (mut ts_ns, mut rises) = (ts_ns, rises.as_slice());
+    let mut ts_ns = ts_ns;
+    let mut rises = rises.as_slice();
     for (run, (rows, (first_ns, least_rise))) in run_rows.iter().zip(heads).enumerate() {
         let (run_ts_ns, later_ts_ns) = ts_ns.split_at_mut_checked(*rows as usize).ok_or_else(corrupt)?;
         let rise_count = run_ts_ns.len().saturating_sub(1);

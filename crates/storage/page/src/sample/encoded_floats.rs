@@ -97,7 +97,8 @@ fn try_decode(mut planes: &[u8], count: usize, out: &mut Vec<(i64, f64)>) -> Res
     let time_planes = times.take_planes(count, &mut planes)?;
     let values = FloatColumn::take(count, &mut heads, &mut planes)?;
     // Times at equal distances are written in the same pass as the values.
-    let (start, line) = (out.len(), times.straight_line(count));
+    let start = out.len();
+    let line = times.straight_line(count);
     let (mut next_ns, interval_ns) = line.unwrap_or_default();
     let with_time = move |value| {
         let ts_ns = next_ns;

@@ -49,17 +49,22 @@ impl FloatSections {
     fn read(body: &PageBody<'_>, times_tag: Tag, run_rows: &[u32]) -> Result<Self> {
         let kinds = RowKinds::read_all(body.decoded(KINDS_TAG)?.as_deref(), run_rows)?;
         let section = |tag| body.decoded(tag).map(Option::unwrap_or_default);
-        let (times, heads, planes) = (section(times_tag)?, section(HEADS_TAG)?, section(PLANES_TAG)?);
-        let (mut next_heads, mut next_planes) = (heads.as_slice(), planes.as_slice());
-        let (mut places, mut lane) = (Vec::with_capacity(kinds.len()), 0);
+        let times = section(times_tag)?;
+        let heads = section(HEADS_TAG)?;
+        let planes = section(PLANES_TAG)?;
+        let mut next_heads = heads.as_slice();
+        let mut next_planes = planes.as_slice();
+        let mut places = Vec::with_capacity(kinds.len());
+        let mut lane = 0;
         let other_count = kinds.iter().map(RowKinds::other_count).sum();
         // The test covers the whole page: unless all its non-float rows are exemplars, any run with such rows
         // may have histograms.
         let has_histograms = other_count > 0 && !are_exemplars(&section(OTHERS_TAG)?, other_count);
         for run in &kinds {
-            let (heads_start, planes_start) =
-                (heads.len() - next_heads.len(), planes.len() - next_planes.len());
-            let (has_floats, has_others) = (run.float_count() > 0, run.other_count() > 0);
+            let heads_start = heads.len() - next_heads.len();
+            let planes_start = planes.len() - next_planes.len();
+            let has_floats = run.float_count() > 0;
+            let has_others = run.other_count() > 0;
             places.push((has_floats && !(has_others && has_histograms)).then_some(RunPlace {
                 lane,
                 heads_start,
@@ -105,13 +110,14 @@ pub fn read_floats(
     }
     let sections = body.get_or_decode(CacheKey::Floats, || FloatSections::read(body, times_tag, run_rows))?;
     let mut times = LaneTimes::new(&sections.times, &sections.lanes);
-    let (mut copier, mut runs) = (RunCopier::default(), Vec::with_capacity(positions.len()));
+    let mut copier = RunCopier::default();
+    let mut runs = Vec::with_capacity(positions.len());
     for position in positions {
         let Some(Some(place)) = sections.places.get(*position as usize) else { return Ok(None) };
         let clock = times.column(place.lane).ok_or_else(|| Error::corrupt("samples: a run has no times"))?;
         let Some(rows) = LaneRows::in_range(&clock, || times.get(place.lane), range) else { continue };
-        let (mut heads, mut planes) =
-            (&sections.heads[place.heads_start..], &sections.planes[place.planes_start..]);
+        let mut heads = &sections.heads[place.heads_start..];
+        let mut planes = &sections.planes[place.planes_start..];
         let values = FloatColumn::take(clock.part.len(), &mut heads, &mut planes)?;
         runs.push((*position, copier.copy(&clock, &values, &rows)));
     }

@@ -165,7 +165,8 @@ impl<'a> FloatColumn<'a> {
         mut item: impl FnMut(f64) -> T,
         value_in: impl Fn(&mut T) -> &mut f64,
     ) {
-        let (start, Self { head, planes, count, .. }) = (out.len(), *self);
+        let start = out.len();
+        let Self { head, planes, count, .. } = *self;
         match self.scale {
             Scale::Bits => {
                 head.append_as(planes, count, out, move |bits| item(scale::from_ordered_bits(bits)));

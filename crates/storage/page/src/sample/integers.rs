@@ -57,7 +57,8 @@ impl IntegerColumn {
         let (least_steps, steps) = subtract_least(steps);
         let (least_rise, rises) = subtract_least(rises);
         let cost = |numbers: &[u64]| numbers.iter().map(|number| bit_length(*number)).sum::<u64>();
-        let (step_bits, rise_bits) = (cost(&steps), cost(&rises));
+        let step_bits = cost(&steps);
+        let rise_bits = cost(&rises);
         let (base, rise, numbers) = if step_bits <= rise_bits {
             (first.wrapping_add(least_steps.wrapping_mul(step as i64)), None, steps)
         } else {
@@ -83,7 +84,8 @@ fn subtract_least(values: Vec<i64>) -> (i64, Vec<u64>) {
 
 /// Greatest common divisor of the differences between `first` and all values; 1 if a difference overflows.
 fn common_step(values: &[i64], first: i64) -> u64 {
-    let (least, greatest) = (values.iter().min(), values.iter().max());
+    let least = values.iter().min();
+    let greatest = values.iter().max();
     let range = least.zip(greatest).and_then(|(least, greatest)| greatest.checked_sub(*least));
     if range.is_none() {
         return 1;
@@ -233,7 +235,8 @@ impl ColumnHead {
         out: &mut Vec<T>,
         mut convert: impl FnMut(i64) -> T,
     ) {
-        let (base, step) = (self.base, self.step as i64);
+        let base = self.base;
+        let step = self.step as i64;
         let Some(rise) = self.rise else {
             return out
                 .extend(numbers.map(move |number| convert(base.wrapping_add(number.wrapping_mul(step)))));

@@ -28,7 +28,8 @@ pub fn decode_times(
     let lanes = Lanes::read(raw, &lane_lengths(&kinds))?;
     let mut lanes = LaneTimes::new(raw, &lanes);
     let mut out = vec![0; kinds.iter().map(|run| run.rows).sum()];
-    let (mut rest, mut lane) = (out.as_mut_slice(), 0);
+    let mut rest = out.as_mut_slice();
+    let mut lane = 0;
     for (at, run) in kinds.iter().enumerate() {
         let (run_times, later) = rest.split_at_mut(run.rows);
         rest = later;
@@ -88,11 +89,15 @@ impl<'b> Reader<'b> {
     pub fn open(body: &PageBody<'_>, run_rows: &[u32], ends: &'b [u32]) -> Result<Self> {
         let kinds = RowKinds::read_all(body.decoded(KINDS_TAG)?.as_deref(), run_rows)?;
         let section = |tag| body.decoded(tag).map(Option::unwrap_or_default);
-        let (heads, planes, others) = (section(HEADS_TAG)?, section(PLANES_TAG)?, section(OTHERS_TAG)?);
+        let heads = section(HEADS_TAG)?;
+        let planes = section(PLANES_TAG)?;
+        let others = section(OTHERS_TAG)?;
         let mut reader = Self { ends, runs: Vec::with_capacity(kinds.len()), heads, planes, others };
-        let (mut heads, mut planes) = (reader.heads.as_slice(), reader.planes.as_slice());
+        let mut heads = reader.heads.as_slice();
+        let mut planes = reader.planes.as_slice();
         // `first` is the next run's first row, and `other` is its byte offset in `others`.
-        let (mut first, mut other) = (0, 0);
+        let mut first = 0;
+        let mut other = 0;
         for kinds in kinds {
             let rows = first..first + kinds.rows;
             first = rows.end;
@@ -125,8 +130,10 @@ impl<'b> Reader<'b> {
     /// # Errors
     /// [`base::ErrorKind::Corrupt`].
     pub fn rebuild_rows(&self, rows: &[u32]) -> Result<(Vec<u8>, Vec<u32>)> {
-        let (mut bytes, mut ends) = (Vec::new(), Vec::with_capacity(rows.len()));
-        let (mut values, mut run_bodies) = (Vec::new(), Vec::new());
+        let mut bytes = Vec::new();
+        let mut ends = Vec::with_capacity(rows.len());
+        let mut values = Vec::new();
+        let mut run_bodies = Vec::new();
         let mut rest = rows;
         for run in &self.runs {
             let within = rest.partition_point(|row| (*row as usize) < run.rows.end);
@@ -152,8 +159,8 @@ impl<'b> Reader<'b> {
     fn put_run(&self, run: &Run, values: &mut Vec<f64>, out: &mut Vec<u8>) -> Result<()> {
         let [heads, planes, others] = run.starts;
         let cut = || Error::corrupt("samples: cut section");
-        let (mut heads, mut planes) =
-            (self.heads.get(heads..).ok_or_else(cut)?, self.planes.get(planes..).ok_or_else(cut)?);
+        let mut heads = self.heads.get(heads..).ok_or_else(cut)?;
+        let mut planes = self.planes.get(planes..).ok_or_else(cut)?;
         let mut others = self.others.get(others..).ok_or_else(cut)?;
         values.clear();
         if run.kinds.float_count() > 0 {

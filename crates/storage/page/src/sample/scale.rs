@@ -133,7 +133,8 @@ pub fn candidates(values: &[f64], is_multiplied: bool) -> Vec<Scale> {
     };
     // `counts[e]` is the number of examined values whose smallest usable exponent is `e`.
     let mut counts = [0usize; EXPONENT_MAX as usize + 1];
-    let (mut last, mut examined) = (0, 0);
+    let mut last = 0;
+    let mut examined = 0;
     for value in values.iter().step_by(values.len().div_ceil(EXAMINED_VALUES).max(1)) {
         examined += 1;
         if let Some(exponent) = Scale::least_exponent(scale, *value, last) {

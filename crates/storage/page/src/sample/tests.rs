@@ -129,7 +129,8 @@ proptest! {
 
     #[test]
     fn floats_are_the_rows_of_a_naive_scan(runs in any_runs(), mask: u8, start_ns in -35i64..35, length_ns in 0i64..70) {
-        let (sealed, range) = (seal_runs(&runs, BodyEncoding::Smallest), TimeRange::new(start_ns, start_ns + length_ns));
+        let sealed = seal_runs(&runs, BodyEncoding::Smallest);
+        let range = TimeRange::new(start_ns, start_ns + length_ns);
         let selected: Vec<u32> = (0..runs.len() as u32).filter(|run| mask & (1 << run) != 0).collect();
         let projection = Projection { body: true, metadata: false };
         let request = ScanRequest::new(range, &[], projection).with_reduction(Some(model::Reduction::floats().into()));
@@ -233,7 +234,8 @@ fn without_exemplars(runs: Vec<(u32, RowColumns)>) -> Vec<(u32, RowColumns)> {
 
 #[test]
 fn exemplars_do_not_keep_a_run_from_being_read_as_floats() {
-    let (float, exemplar) = (float_body(1.0), exemplar_body(0.5));
+    let float = float_body(1.0);
+    let exemplar = exemplar_body(0.5);
     let row = |ts_ns, body| RowRef { ts_ns, body, metadata: LabelsRef::EMPTY };
     let runs = [RowColumns::from_rows([row(1, &float[..]), row(2, &exemplar[..]), row(3, &float[..])])];
     let request = ScanRequest::new(TimeRange::ALL, &[], Projection { body: true, metadata: false });
@@ -296,10 +298,8 @@ fn pages_without_exemplars_cannot_match_a_trace_id() {
         body: exemplar_body(0.25).to_vec(),
         metadata: Labels::from_pairs([("trace_id", "4bf92f3577b34da6")]),
     };
-    let (without, with) = (
-        seal_runs(&target_series(3, 10), BodyEncoding::Smallest),
-        seal_runs(&[sorted_run(&[exemplar])], BodyEncoding::Smallest),
-    );
+    let without = seal_runs(&target_series(3, 10), BodyEncoding::Smallest);
+    let with = seal_runs(&[sorted_run(&[exemplar])], BodyEncoding::Smallest);
     let may_match = |sealed: &SealedPage, id| sealed.page.may_match(&sealed.search, &request(id)).unwrap();
     assert!(!may_match(&without, "4bf92f3577b34da6"));
     assert!(may_match(&with, "4bf92f3577b34da6") && !may_match(&with, "4bf92f3577b34da7"));
@@ -343,7 +343,8 @@ fn golden_pages() {
     for golden in [golden, old] {
         let mut rest = golden.as_slice();
         let mut part = || model::varint::take_bytes(&mut rest).unwrap();
-        let (mut entry, body) = (part(), Bytes::copy_from_slice(part()));
+        let mut entry = part();
+        let body = Bytes::copy_from_slice(part());
         let page = Page::take(&mut entry).unwrap();
         let selected: Vec<u32> = (0..runs.len() as u32).collect();
         let found = page.scan(&[body], &selected, &ScanRequest::all(), &ScanStats::default()).unwrap();

@@ -136,7 +136,8 @@ fn short_lines_with_fields_get_columns_although_these_are_hardly_smaller() {
             metadata: model::LabelsRef::EMPTY,
         });
         let rows = [RowColumns::from_rows(rows)];
-        let (chosen, as_text) = (seal_runs(&rows), sealed_as(&rows, BodyEncoding::Text));
+        let chosen = seal_runs(&rows);
+        let as_text = sealed_as(&rows, BodyEncoding::Text);
         assert_eq!(chosen.page.kind(), PageKind::LineColumns, "{}", texts[0]);
         assert!(chosen.body.len() * 90 <= as_text.body.len() * 100, "{}", texts[0]);
     }
@@ -149,7 +150,9 @@ fn assert_golden(name: &str, sealed: &SealedPage, rows: &[RowColumns]) {
 fn assert_reads(golden: &[u8], rows: &[RowColumns]) {
     let mut rest = golden;
     let mut part = || varint::take_bytes(&mut rest).unwrap();
-    let (mut entry, body, filter) = (part(), Bytes::copy_from_slice(part()), part());
+    let mut entry = part();
+    let body = Bytes::copy_from_slice(part());
+    let filter = part();
     let page = Page::take(&mut entry).unwrap();
     for ((_, found), expected) in scan_all(&page, &body).unwrap().iter().zip(rows) {
         assert_eq!(found, expected);

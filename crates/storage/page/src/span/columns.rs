@@ -102,7 +102,8 @@ impl<'b> PageColumns<'b> {
         } else {
             Arc::default()
         };
-        let (forms, details) = (forms(body, rows)?, details(body, rows, fields)?);
+        let forms = forms(body, rows)?;
+        let details = details(body, rows, fields)?;
         let no_ids = Arc::<Vec<SpanId>>::default();
         let columns = SpanColumns {
             starts_ns,
@@ -158,9 +159,11 @@ impl<'b> PageColumns<'b> {
 
     /// Parent of each row of the page.
     fn parent_ids(&self) -> Result<Arc<Vec<SpanId>>> {
-        let (body, traces) = (self.body, &self.columns.trace_ids);
+        let body = self.body;
+        let traces = &self.columns.trace_ids;
         body.get_or_decode(CacheKey::Spans(PARENTS_TAG), || {
-            let (codes, stored_ids) = (section(body, PARENTS_TAG)?, section(body, PARENT_IDS_TAG)?);
+            let codes = section(body, PARENTS_TAG)?;
+            let stored_ids = section(body, PARENT_IDS_TAG)?;
             parents::decode(&traces.numbers, traces.values.len(), self.span_ids(), &codes, &stored_ids)
         })
     }
@@ -169,7 +172,8 @@ impl<'b> PageColumns<'b> {
     /// codes are cached, which take an eighth of the memory of the decoded ids.
     fn parents_within(&self, whole_traces: &Bitmap, rows: &[u32]) -> Result<Vec<SpanId>> {
         let cached = |tag| self.body.get_or_decode(CacheKey::SpanSection(tag), || self.body.shared(tag));
-        let (codes, stored_ids) = (cached(PARENTS_TAG)?, cached(PARENT_IDS_TAG)?);
+        let codes = cached(PARENTS_TAG)?;
+        let stored_ids = cached(PARENT_IDS_TAG)?;
         let traces = &self.columns.trace_ids.numbers;
         let decoded: Vec<u32> = whole_traces.iter(0..traces.len()).map(|row| row as u32).collect();
         let parents =
@@ -196,7 +200,8 @@ pub fn distinct_columns(
     (attributes, attribute_sets): (AttributeColumns, usize),
     fields: SpanFields,
 ) -> Result<SpanColumns> {
-    let (forms, details) = (distinct_forms(body, rows)?, each_value(details(body, rows, fields)?));
+    let forms = distinct_forms(body, rows)?;
+    let details = each_value(details(body, rows, fields)?);
     let count = forms.values.len().max(details.values.len()).max(attribute_sets).max(1);
     let starts_ns = Arc::new(vec![start_ns; count]);
     Ok(SpanColumns { starts_ns, forms, details, attributes, ..SpanColumns::default() })

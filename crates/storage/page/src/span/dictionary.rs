@@ -68,7 +68,9 @@ impl Dictionary {
     /// # Errors
     /// [`base::ErrorKind::Corrupt`].
     pub fn read_values(raw: Vec<u8>, rows: usize) -> Result<Self> {
-        let (mut rest, mut end, mut spans) = (raw.as_slice(), 0u32, Vec::new());
+        let mut rest = raw.as_slice();
+        let mut end = 0u32;
+        let mut spans = Vec::new();
         while rest.len() > end as usize && spans.len() < rows {
             let length = varint::take(&mut rest).and_then(|length| u32::try_from(length).ok());
             let start = end;

@@ -25,7 +25,8 @@ pub fn encode(bodies: &[u8], lengths: &[u32]) -> EncodedSpans {
     let mut traces = TraceIdEncoder::default();
     let mut ids: Vec<(SpanId, SpanId)> = Vec::with_capacity(lengths.len());
     let mut durations_ns = Vec::with_capacity(lengths.len());
-    let (mut forms, mut extras) = (DictionaryEncoder::default(), DictionaryEncoder::default());
+    let mut forms = DictionaryEncoder::default();
+    let mut extras = DictionaryEncoder::default();
     let mut rest = bodies;
     for length in lengths {
         let (body, later) = rest.split_at_checked(*length as usize).unwrap_or_default();

@@ -40,7 +40,8 @@ pub fn encode(traces: &[u32], trace_count: usize, ids: &[(SpanId, SpanId)]) -> (
         codes_by_id.entry((*trace, *span)).or_insert(SPAN + 2 * place);
         places.push(place);
     }
-    let (mut codes, mut stored_ids) = (Vec::with_capacity(ids.len()), Vec::new());
+    let mut codes = Vec::with_capacity(ids.len());
+    let mut stored_ids = Vec::new();
     for ((trace, (_, parent)), place) in rows.zip(places) {
         if *parent == SpanId::default() {
             codes.push(NONE);
@@ -90,8 +91,11 @@ pub fn decode_rows(
     let all_codes = planes::decode(codes, traces.len())?;
     let (stored_ids, _) = stored_ids.as_chunks::<SPAN_ID_BYTES>();
     let mut own_traces = Vec::with_capacity(rows.len());
-    let (mut own_spans, mut own_codes) = (Vec::with_capacity(rows.len()), Vec::with_capacity(rows.len()));
-    let (mut own_ids, mut counted_rows, mut earlier_ids) = (Vec::new(), 0, 0u32);
+    let mut own_spans = Vec::with_capacity(rows.len());
+    let mut own_codes = Vec::with_capacity(rows.len());
+    let mut own_ids = Vec::new();
+    let mut counted_rows = 0;
+    let mut earlier_ids = 0u32;
     for row in rows.iter().map(|row| *row as usize) {
         let code = *all_codes.get(row).ok_or_else(corrupt)?;
         // The index of a stored id is the number of earlier rows with the code `STORED_ID`.

@@ -74,7 +74,8 @@ impl<'b> Reader<'b> {
     /// # Errors
     /// [`base::ErrorKind::Corrupt`].
     pub fn rebuild_rows(&self, rows: &[u32]) -> Result<(Vec<u8>, Vec<u32>)> {
-        let (mut bytes, mut ends) = (Vec::new(), Vec::with_capacity(rows.len()));
+        let mut bytes = Vec::new();
+        let mut ends = Vec::with_capacity(rows.len());
         let columns = self.columns()?;
         for row in rows {
             self.put(columns, *row as usize, &mut bytes)?;
@@ -99,7 +100,8 @@ impl<'b> Reader<'b> {
             extra: columns.extras.get(row),
         };
         // Checked before the body is written: in a corrupt page, many rows may refer to one long value.
-        let (found, expected) = (parts.body_len(), self.length(row));
+        let found = parts.body_len();
+        let expected = self.length(row);
         if found != expected {
             return Err(Error::corrupt(format!("span of {found} bytes instead of {expected}")));
         }
@@ -127,8 +129,10 @@ impl<'b> Reader<'b> {
         }
         let mut durations_ns = vec![0; rows];
         codec::decompress_numbers(self.body.required(DURATIONS_TAG)?.1, &mut durations_ns)?;
-        let (parents, stored_ids) = (section(PARENTS_TAG)?, section(PARENT_IDS_TAG)?);
-        let (traces, trace_count) = (&self.traces.numbers, self.traces.count());
+        let parents = section(PARENTS_TAG)?;
+        let stored_ids = section(PARENT_IDS_TAG)?;
+        let traces = &self.traces.numbers;
+        let trace_count = self.traces.count();
         Ok(SpanColumns {
             parent_ids: parents::decode(traces, trace_count, span_ids, &parents, &stored_ids)?,
             span_ids: span_ids.to_vec(),

@@ -284,7 +284,9 @@ proptest! {
         let parts = sealed.page.needed_ranges(&request);
         let parts: Vec<Bytes> =
             parts.iter().map(|part| sealed.body.slice(part.start as usize..part.end as usize)).collect();
-        let (mut forms, mut codes, mut events) = (BTreeSet::new(), BTreeSet::new(), BTreeSet::new());
+        let mut forms = BTreeSet::new();
+        let mut codes = BTreeSet::new();
+        let mut events = BTreeSet::new();
         for (_, rows) in sealed.page.scan(&parts, &selected, &request, &ScanStats::default()).unwrap() {
             let RunRows::Spans(spans) = rows else { panic!("rows instead of columns") };
             let columns = &spans.columns;
@@ -494,7 +496,9 @@ fn golden_pages() {
 
 fn assert_decodes(mut golden: &[u8], kind: PageKind, runs: &[RowColumns]) {
     let mut part = || model::varint::take_bytes(&mut golden).unwrap();
-    let (mut entry, body, filter) = (part(), Bytes::copy_from_slice(part()), part());
+    let mut entry = part();
+    let body = Bytes::copy_from_slice(part());
+    let filter = part();
     let page = Page::take(&mut entry).unwrap();
     assert_eq!(page.kind(), kind);
     let found = page.scan(&[body], &[0, 1, 2], &ScanRequest::all(), &ScanStats::default()).unwrap();
@@ -550,7 +554,8 @@ fn full_pages_round_trip() {
         let bodies: Vec<Vec<u8>> = (0..crate::PAGE_ROWS_MAX)
             .map(|n| {
                 let id = |n: usize| (n as u64).wrapping_mul(0x9e37_79b9_7f4a_7c15).to_be_bytes();
-                let (trace_id, parent_id) = ([id(n % traces), id(1)].concat().try_into().unwrap(), id(n / 2));
+                let trace_id = [id(n % traces), id(1)].concat().try_into().unwrap();
+                let parent_id = id(n / 2);
                 let span =
                     Span { trace_id, span_id: id(n), parent_id, duration_ns: n as i64, ..Span::default() };
                 Row::from_span(&span).body

@@ -66,7 +66,8 @@ impl TraceIds {
     pub fn read(ids: Vec<u8>, codes: &[u8], rows: usize) -> Result<Self> {
         let corrupt = || Error::corrupt("spans: wrong trace ids");
         let mut numbers = planes::decode(codes, rows)?;
-        let (mut count, mut last) = (0i64, 0i64);
+        let mut count = 0i64;
+        let mut last = 0i64;
         for number in &mut numbers {
             let is_new = *number == 0;
             let known = last + unzigzag(u64::from(number.wrapping_sub(1)));

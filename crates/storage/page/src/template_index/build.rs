@@ -101,7 +101,9 @@ impl TemplateIndexBuilder {
     /// Finds the template of each row. Returns `None` if the page should not be indexed.
     fn rows_of(&mut self, slices: &[RunSlice<'_>]) -> Option<Vec<Row>> {
         let mut rows = Vec::with_capacity(slices.iter().map(|slice| slice.range.len()).sum());
-        let (known, mut run, mut last_set) = (self.templates.len(), 0, (LabelsRef::EMPTY, 0));
+        let known = self.templates.len();
+        let mut run = 0;
+        let mut last_set = (LabelsRef::EMPTY, 0);
         for slice in slices {
             run += u32::from(!slice.continues_run && !rows.is_empty());
             for at in slice.range.clone() {
@@ -142,7 +144,8 @@ impl TemplateIndexBuilder {
     fn number_of(&mut self, line: &[u8], level: u8) -> Option<u32> {
         let start = self.text.len();
         self.masker.append_template(line, &mut self.text);
-        let (text, templates) = (&self.text[start..], &self.templates);
+        let text = &self.text[start..];
+        let templates = &self.templates;
         let hash = self.hasher.hash_one((text, level));
         let is_same = |number: &u32| {
             let known = &templates[*number as usize];
@@ -229,7 +232,8 @@ impl TemplateIndexBuilder {
         used.sort_unstable_by_key(|(template, _)| (text_of(template), template.level));
         let [mut lengths, mut cells, mut rows]: [Vec<u8>; 3] = Default::default();
         for (_, list) in &used {
-            let (starts, mut next_cell) = ([cells.len(), rows.len()], 0);
+            let starts = [cells.len(), rows.len()];
+            let mut next_cell = 0;
             for posting in list {
                 varint::put(&mut cells, u64::from(posting.cell - next_cell));
                 varint::put(&mut rows, u64::from(posting.rows));
@@ -247,7 +251,8 @@ impl TemplateIndexBuilder {
 impl IndexedPage {
     /// Counts `rows`, whose templates are below `template_count`, in cells of `width_minutes`.
     fn new(rows: &[Row], template_count: usize, text_bytes: u64, width_minutes: i64) -> Self {
-        let (mut cells, mut postings) = (Vec::new(), Vec::<Posting>::new());
+        let mut cells = Vec::new();
+        let mut postings = Vec::<Posting>::new();
         // The position of each template's last posting.
         let mut last_postings = vec![u32::MAX; template_count];
         for of_minute in rows.chunk_by(|a, b| (a.run, a.minute) == (b.run, b.minute)) {

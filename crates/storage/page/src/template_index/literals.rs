@@ -31,7 +31,9 @@ pub fn put_literals<'t>(templates: impl Iterator<Item = &'t [u8]>, out: &mut Vec
             }
         }
     }
-    let (mut heads, mut lists, mut last_first) = (Vec::new(), Vec::new(), 0);
+    let mut heads = Vec::new();
+    let mut lists = Vec::new();
+    let mut last_first = 0;
     for (_, ranges) in &literals {
         let start = lists.len();
         varint::put(

@@ -75,7 +75,8 @@ impl TemplateIndex {
     /// [`base::ErrorKind::Corrupt`].
     pub fn read(raw: &Bytes, run_counts: impl Iterator<Item = usize>) -> Result<Self> {
         let input = &mut raw.as_ref();
-        let (names, levels) = (take_texts(input, NAMES_MAX)?, take_texts(input, LEVELS_MAX)?);
+        let names = take_texts(input, NAMES_MAX)?;
+        let levels = take_texts(input, LEVELS_MAX)?;
         if !names.is_sorted_by(|a, b| a < b) {
             return Err(corrupt("names"));
         }
@@ -90,12 +91,17 @@ impl TemplateIndex {
         });
         let pages = pages.collect::<Result<_>>()?;
         let mut part = || varint::take_bytes(input).ok_or_else(|| corrupt("length"));
-        let (template_levels, lengths, posting_cells, posting_rows) = (part()?, part()?, part()?, part()?);
-        let (heads, template_lists) = (part()?, part()?);
+        let template_levels = part()?;
+        let lengths = part()?;
+        let posting_cells = part()?;
+        let posting_rows = part()?;
+        let heads = part()?;
+        let template_lists = part()?;
         let templates = take_templates(template_levels, lengths).ok_or_else(|| corrupt("templates"))?;
         let literals = take_literals(heads, input).ok_or_else(|| corrupt("literals"))?;
         // The last template and the last literal must end exactly where their parts end.
-        let (template, literal) = (before(&templates, templates.len()), before(&literals, literals.len()));
+        let template = before(&templates, templates.len());
+        let literal = before(&literals, literals.len());
         let ends = [template.cells_end, template.rows_end, literal.list_end, literal.text_end];
         let parts = [posting_cells, posting_rows, template_lists, *input];
         if ends.map(|end| end as usize) != parts.map(<[u8]>::len)
@@ -176,7 +182,8 @@ impl TemplateIndex {
 
     /// Length of the postings of `template`.
     pub(super) fn posting_bytes(&self, template: usize) -> u64 {
-        let (before, own) = (before(&self.templates, template), self.templates[template]);
+        let before = before(&self.templates, template);
+        let own = self.templates[template];
         u64::from(own.cells_end - before.cells_end) + u64::from(own.rows_end - before.rows_end)
     }
 
@@ -185,7 +192,8 @@ impl TemplateIndex {
     /// # Errors
     /// [`base::ErrorKind::Corrupt`].
     pub(super) fn for_each_posting(&self, template: usize, mut visit: impl FnMut(usize, u32)) -> Result<()> {
-        let (before, own) = (before(&self.templates, template), self.templates[template]);
+        let before = before(&self.templates, template);
+        let own = self.templates[template];
         let mut gaps = &self.posting_cells[before.cells_end as usize..own.cells_end as usize];
         let mut counts = &self.posting_rows[before.rows_end as usize..own.rows_end as usize];
         let mut next_cell = 0u64;
@@ -233,8 +241,8 @@ fn take_sum(input: &mut &[u8], sum: u32) -> Option<u32> {
 fn take_templates(levels: &[u8], mut lengths: &[u8]) -> Option<Vec<Template>> {
     let mut last = Template::default();
     let template = |level: &u8| {
-        let (cells_end, rows_end) =
-            (take_sum(&mut lengths, last.cells_end)?, take_sum(&mut lengths, last.rows_end)?);
+        let cells_end = take_sum(&mut lengths, last.cells_end)?;
+        let rows_end = take_sum(&mut lengths, last.rows_end)?;
         last = Template { cells_end, rows_end, level: *level };
         Some(last)
     };
@@ -247,8 +255,8 @@ fn take_templates(levels: &[u8], mut lengths: &[u8]) -> Option<Vec<Template>> {
 fn take_literals(mut heads: &[u8], text: &[u8]) -> Option<Vec<Literal>> {
     let mut last = Literal::default();
     let literal = |terminator: usize| {
-        let (first_template, list_end) =
-            (take_sum(&mut heads, last.first_template)?, take_sum(&mut heads, last.list_end)?);
+        let first_template = take_sum(&mut heads, last.first_template)?;
+        let list_end = take_sum(&mut heads, last.list_end)?;
         last = Literal { first_template, text_end: u32::try_from(terminator + 1).ok()?, list_end };
         Some(last)
     };

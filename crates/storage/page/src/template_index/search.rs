@@ -69,8 +69,10 @@ impl TemplateIndex {
     }
 
     fn matches(&self, verdicts: Vec<Verdict>) -> Result<TemplateMatches<'_>> {
-        let (cell_count, stride) = (self.cells.len(), 1 + self.levels.len());
-        let (mut candidates, mut undecided) = (Bitmap::new(cell_count), Bitmap::new(cell_count));
+        let cell_count = self.cells.len();
+        let stride = 1 + self.levels.len();
+        let mut candidates = Bitmap::new(cell_count);
+        let mut undecided = Bitmap::new(cell_count);
         let mut rows = vec![0u32; cell_count * stride];
         for (template, verdict) in verdicts.into_iter().enumerate() {
             let level = self.level(template);
@@ -116,7 +118,8 @@ impl TemplateMatches<'_> {
 
     /// The rows of `page` that match for certain; `None` if the index leaves the page out.
     pub fn counts(&self, page: u32) -> Option<CountTable> {
-        let (index, stride) = (self.index, 1 + self.index.levels.len());
+        let index = self.index;
+        let stride = 1 + self.index.levels.len();
         let cells = index.pages.get(page as usize)?.as_ref()?;
         let with_rows = |cell: usize| (index.cells[cell], &self.rows[cell * stride..][..stride]);
         let runs = cells.runs.iter().map(|of_run| self.candidates.iter(of_run.clone()).map(with_rows));

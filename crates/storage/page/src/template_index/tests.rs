@@ -149,8 +149,9 @@ fn unique_rows(count: u64, first: u64) -> RowColumns {
 
 #[test]
 fn pages_whose_templates_do_not_repeat_are_left_out() {
-    let (given_up, costly, usual) =
-        ([unique_rows(600, 0)], [unique_rows(300, 1000)], [run_of(b"took 5 ms", "info")]);
+    let given_up = [unique_rows(600, 0)];
+    let costly = [unique_rows(300, 1000)];
+    let usual = [run_of(b"took 5 ms", "info")];
     assert_eq!(build(&[&given_up, &costly]), None);
     let raw = build(&[&given_up, &usual, &costly, &given_up]).unwrap();
     assert!(raw.len() < 200, "{}", raw.len());

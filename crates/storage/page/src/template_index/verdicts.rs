@@ -106,12 +106,13 @@ impl IndexSearch<'_> {
 /// The literals that may have `probe`, with their verdicts. `text` is `index`'s text, possibly in another
 /// letter case.
 fn find(probe: &Probe, index: &TemplateIndex, text: &[u8]) -> Vec<(usize, Verdict)> {
-    let (mut found, mut from) = (Vec::new(), 0);
+    let mut found = Vec::new();
+    let mut from = 0;
     while let Some(start) = probe.core.find(&text[from..]).map(|offset| from + offset) {
         let literal = index.literal_at(start);
         let range = index.text_range(literal);
-        let (before, behind) =
-            (&text[range.start..start], &text[start + probe.core.needle().len()..range.end]);
+        let before = &text[range.start..start];
+        let behind = &text[start + probe.core.needle().len()..range.end];
         let left = side_verdict(&probe.prefix, before.last(), before.ends_with(&probe.prefix));
         let right = side_verdict(&probe.suffix, behind.first(), behind.starts_with(&probe.suffix));
         let verdict = left.min(right).min(probe.verdict_max);

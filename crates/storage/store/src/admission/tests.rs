@@ -44,7 +44,8 @@ fn new_streams_above_the_limit_are_rejected() {
 
 #[test]
 fn streams_that_come_after_a_search_for_idle_ones_become_idle() {
-    let (admission, policies) = (Admission::default(), Default::default());
+    let admission = Admission::default();
+    let policies = Default::default();
     let admit =
         |name, now_ns| admission.admit(&batch(&[(name, 1)]), &limits(9, 1000, 1000), &policies, now_ns);
     admit("a", 10);
@@ -71,7 +72,8 @@ fn nodes_divide_the_global_limit() {
 
 #[test]
 fn streams_that_move_to_other_nodes_leave_room_for_new_ones() {
-    let (admission, limits) = (Admission::default(), limits(8, 1000, 1000));
+    let admission = Admission::default();
+    let limits = limits(8, 1000, 1000);
     let admit = |names: &[&str], leaders, now_ns| {
         let streams: Vec<(&str, usize)> = names.iter().map(|name| (*name, 1)).collect();
         admission
@@ -167,7 +169,8 @@ fn replayed_streams_are_not_limited() {
 
 #[test]
 fn a_service_that_has_used_up_the_limit_does_not_stop_others() {
-    let (admission, limits) = (Admission::default(), limits(100, 1000, 1000));
+    let admission = Admission::default();
+    let limits = limits(100, 1000, 1000);
     let admit = |service: &str, names: std::ops::Range<u32>, now_ns| {
         let mut batch = BatchBuilder::new(Tenant::single(), Signal::Line, 0);
         for name in names {
@@ -229,7 +232,8 @@ proptest::proptest! {
             ..Limits::default()
         };
         let admit = |admission: &Admission, jobs: std::ops::Range<u32>, is_backfill| {
-            let (mut batch, body) = (BatchBuilder::new(Tenant::single(), Signal::Sample, 0), model::float_body(1.0));
+            let mut batch = BatchBuilder::new(Tenant::single(), Signal::Sample, 0);
+            let body = model::float_body(1.0);
             for job in jobs {
                 let labels = Labels::from_pairs([("__name__", "up"), ("job", &job.to_string())]);
                 batch.add_rows(labels.as_ref(), [RowRef { ts_ns: 1, body: &body, metadata: LabelsRef::EMPTY }]);
@@ -237,7 +241,8 @@ proptest::proptest! {
             let batch = if is_backfill { batch.build().into_backfill() } else { batch.build() };
             admission.admit(&batch, &limits, &Default::default(), 0).refused
         };
-        let (admission, only_live) = (Admission::default(), Admission::default());
+        let admission = Admission::default();
+        let only_live = Admission::default();
         for (first, count, is_backfill) in pushes {
             let refused = admit(&admission, first..first + count, is_backfill);
             if !is_backfill {
@@ -251,7 +256,8 @@ proptest::proptest! {
 
 #[test]
 fn logs_that_lose_their_label_with_ids_are_admitted_while_the_old_streams_fill_the_limit() {
-    let (admission, limits) = (Admission::default(), limits(100, 1000, 1000));
+    let admission = Admission::default();
+    let limits = limits(100, 1000, 1000);
     let is_admitted = |labels: &[(&str, &str)]| {
         let mut batch = BatchBuilder::new(Tenant::single(), Signal::Line, 0);
         let row = RowRef { ts_ns: 1, body: b"x", metadata: LabelsRef::EMPTY };

@@ -172,7 +172,8 @@ impl BlockBuilder {
 
     /// Adds rows of the stream with this number to the next pages.
     fn add(&mut self, stream: u32, rows: SortedRows) -> Result<()> {
-        let (count, rows) = (rows.rows.len(), Arc::new(rows));
+        let count = rows.rows.len();
+        let rows = Arc::new(rows);
         let mut from = 0;
         while from < count {
             let mut end = rows.slice(from..count).fitting_end(self.pending_bytes, self.pending_rows);

@@ -113,7 +113,8 @@ struct VisibleCounts<'a> {
 
 impl<'a> VisibleCounts<'a> {
     fn new(placed: &'a PlacedPage, hidden: Option<&'a HiddenPage>) -> Self {
-        let (page, table) = (&placed.page, placed.counts.get());
+        let page = &placed.page;
+        let table = placed.counts.get();
         let Some(hidden) = hidden else {
             return Self { page, table, grouped_counts: &placed.grouped_counts, hidden: None };
         };
@@ -155,7 +156,8 @@ impl Block {
         request: &ScanRequest,
         hidden: &HiddenPages,
     ) -> Result<UnreadCounts> {
-        let (mut unread, mut lacks_counts) = (Vec::new(), false);
+        let mut unread = Vec::new();
+        let mut lacks_counts = false;
         if !request.is_count_only() {
             return Ok(unread);
         }
@@ -192,7 +194,8 @@ impl Block {
         runs: &[PlannedRun],
         request: &ScanRequest,
     ) -> Result<Option<CountedRows>> {
-        let (counts, names) = (visible.table, request.merge_labels());
+        let counts = visible.table;
+        let names = request.merge_labels();
         // Groups are only used and cached for all runs of the page.
         let groupable = counts.zip(names).filter(|_| runs.len() == visible.page.run_rows().len());
         let cached = groupable.and_then(|(_, names)| visible.cached_groups(names));
@@ -200,7 +203,8 @@ impl Block {
             return Ok(Some(rows));
         }
         let Some(query) = visible.page.count_query(counts, request) else { return Ok(None) };
-        let (first_ordinals, runs) = (self.group_runs(runs, request)?, visible.runs(runs));
+        let first_ordinals = self.group_runs(runs, request)?;
+        let runs = visible.runs(runs);
         if let Some((counts, names)) = groupable.filter(|_| cached.is_none()) {
             visible.cache_groups(GroupedCounts::new(counts, &runs, &first_ordinals, names));
         }
@@ -218,7 +222,8 @@ impl Block {
     /// # Errors
     /// [`base::ErrorKind::Corrupt`].
     pub fn count_block(&self, request: &ScanRequest, hidden: &HiddenPages) -> Result<Option<CountedRows>> {
-        let (min_ns, max_ns) = (self.meta().min_ns, self.meta().max_ns);
+        let min_ns = self.meta().min_ns;
+        let max_ns = self.meta().max_ns;
         let names = request.merge_labels().filter(|_| request.is_count_only());
         let Some(names) = names.filter(|_| request.range.covers(min_ns, max_ns)) else { return Ok(None) };
         let visible = (0..).zip(&self.pages);

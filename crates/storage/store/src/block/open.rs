@@ -130,8 +130,10 @@ impl Block {
         let mut search_start = body_start + bodies;
         let mut pages: Vec<PlacedPage> = Vec::with_capacity(decoded.pages.len());
         for page in decoded.pages {
-            let (body_len, search_len) = (page.body_len(), page.search_len());
-            let (counts, grouped_counts) = (OnceLock::new(), Mutex::default());
+            let body_len = page.body_len();
+            let search_len = page.search_len();
+            let counts = OnceLock::new();
+            let grouped_counts = Mutex::default();
             let first_run = pages.last().map_or(0, |last| last.runs.end);
             let runs = first_run..first_run + page.run_rows().len();
             pages.push(PlacedPage { page, body_start, search_start, runs, counts, grouped_counts });

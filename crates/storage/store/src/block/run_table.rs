@@ -30,7 +30,9 @@ pub struct SlicedRuns {
 
 /// Encodes `runs` with the ordinals of their streams, in the order of the pages.
 pub fn encode(layout: Layout, runs: &[(u32, RunStats)]) -> Vec<u8> {
-    let (mut out, mut last_ns, mut last_ordinal) = (Vec::new(), 0i64, 0);
+    let mut out = Vec::new();
+    let mut last_ns = 0i64;
+    let mut last_ordinal = 0;
     for of_stream in runs.chunk_by(|a, b| a.0 == b.0) {
         if layout == Layout::ByStream {
             varint::put(&mut out, of_stream.len() as u64);
@@ -64,7 +66,9 @@ impl RunReader<'_> {
     }
 
     fn add_run(&mut self, rows: u32) -> Result<RunStats> {
-        let (bytes, step, length) = (self.number()?, self.number()?, self.number()?);
+        let bytes = self.number()?;
+        let step = self.number()?;
+        let length = self.number()?;
         let min_ns = self.runs.last().map_or(0, |last| last.min_ns).wrapping_add(unzigzag(step));
         let run = RunStats { min_ns, max_ns: min_ns.wrapping_add(length as i64), rows: rows.into(), bytes };
         self.runs.push(run);
@@ -113,7 +117,8 @@ fn read_by_stream(reader: &mut RunReader<'_>, stream_count: u32, pages: &[Page])
 
 /// Returns the ordinal of each run. Ordinals must ascend within a page, and times within a stream.
 fn read_by_page(reader: &mut RunReader<'_>, stream_count: u32, pages: &[Page]) -> Result<Vec<u32>> {
-    let (mut ordinals, mut newest_ns) = (Vec::new(), vec![i64::MIN; stream_count as usize]);
+    let mut ordinals = Vec::new();
+    let mut newest_ns = vec![i64::MIN; stream_count as usize];
     for (position, rows) in pages.iter().flat_map(|page| page.run_rows().iter().enumerate()) {
         let step = unzigzag(reader.number()?);
         let ordinal = ordinals.last().map_or(0, |last| i64::from(*last)).saturating_add(step);

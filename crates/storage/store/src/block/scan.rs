@@ -293,7 +293,8 @@ impl Block {
 
     /// Like [`Block::check_search`], for the bytes at [`Block::word_filter_ranges`].
     pub fn check_word_filters(&self, filters: &[Bytes]) -> SearchRegions {
-        let (mut ranges, mut damaged_pages) = (Vec::<Range<usize>>::new(), Vec::new());
+        let mut ranges = Vec::<Range<usize>>::new();
+        let mut damaged_pages = Vec::new();
         for ((page, placed), filter) in (0..).zip(&self.pages).zip(filters) {
             if let Err(error) = placed.page.check_word_filter(filter) {
                 self.note_damaged_filters(page, &error, &mut damaged_pages);
@@ -314,7 +315,8 @@ impl Block {
         let start = usize::try_from(placed.search_start.wrapping_sub(search.start)).ok();
         let len = placed.page.search_len() as usize;
         start.and_then(|start| search.bytes.get(start..)?.get(..len)).ok_or_else(|| {
-            let (name, bytes) = (&self.meta().name, search.bytes.len());
+            let name = &self.meta().name;
+            let bytes = search.bytes.len();
             Error::corrupt(format!("block {name}: the filters end after {bytes} bytes"))
         })
     }

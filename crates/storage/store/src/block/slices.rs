@@ -50,7 +50,8 @@ impl SlicePlanner {
         const GOLDEN_RATIO: u64 = 0x9e37_79b9_7f4a_7c15;
         let count = run.bytes.div_ceil(SAMPLE_BYTES).clamp(1, run.rows.max(1));
         // Each run is shifted differently, so that many small runs over the same range do not all give one time.
-        let (step, shift) = (u64::MAX / count, self.runs.wrapping_mul(GOLDEN_RATIO) / count);
+        let step = u64::MAX / count;
+        let shift = self.runs.wrapping_mul(GOLDEN_RATIO) / count;
         let times = (0..count).filter_map(|at| time_at(Fraction((at * step).saturating_add(shift))));
         self.samples.extend(times.map(|ts_ns| (ts_ns, run.bytes / count)));
         let (first_ns, last_ns) = self.streams.entry(stream).or_insert((run.min_ns, run.max_ns));
@@ -74,7 +75,9 @@ impl SlicePlanner {
             continued_streams.saturating_mul(run_bytes).max(SLICE_BYTES).max(bytes_min)
         };
         self.samples.sort_unstable();
-        let (mut slices, mut start_ns, mut bytes) = (Vec::new(), i64::MIN, 0u64);
+        let mut slices = Vec::new();
+        let mut start_ns = i64::MIN;
+        let mut bytes = 0u64;
         for (ts_ns, sample_bytes) in self.samples {
             if bytes >= bytes_to_end_at(ts_ns) && start_ns < ts_ns && ts_ns < i64::MAX {
                 slices.push(TimeRange::new(start_ns, ts_ns));

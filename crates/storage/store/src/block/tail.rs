@@ -221,7 +221,10 @@ pub fn decode(tail: &[u8], is_verified: bool) -> Result<Tail> {
         Ok(part)
     });
     let mut part = || bytes.next().unwrap_or(Ok(&[]));
-    let (index, runs, directory, facts) = (part()?, part()?, part()?, part()?);
+    let index = part()?;
+    let runs = part()?;
+    let directory = part()?;
+    let facts = part()?;
     let index = Index::decode(index)?;
     let pages = page::decode_directory(directory)?;
     let run_table = run_table::decode(layout, runs, index.stream_count(), &pages)?;

@@ -63,7 +63,8 @@ impl Block {
         hidden: &HiddenPages,
     ) -> Result<DecidedPages> {
         self.keep_pages(plan, ordinals, request);
-        let (mut decided, counting) = (DecidedPages::default(), request.without_text_conditions());
+        let mut decided = DecidedPages::default();
+        let counting = request.without_text_conditions();
         for mut page in std::mem::take(&mut plan.pages) {
             let entry = self.page(page.page).ok_or_else(|| self.missing_page_error(page.page))?;
             if !matches.has_page(page.page) || !entry.is_searched_by_text_alone(request) {

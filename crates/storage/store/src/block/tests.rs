@@ -142,7 +142,8 @@ fn rows_and_streams_out_of_order_are_rejected() {
             .try_for_each(|(app, rows)| builder.push(&stream(&[("app", app)]), vec![rows.clone().into()]));
         pushed.and_then(|()| builder.finish().map(|_| ())).unwrap_err().kind()
     };
-    let (a, b) = (rows(2, 60, 0), rows(2, 60, 1));
+    let a = rows(2, 60, 0);
+    let b = rows(2, 60, 1);
     assert_eq!(refused(&[("b", a.clone()), ("a", b.clone())]), base::ErrorKind::Bug);
     assert_eq!(refused(&[("a", rows(2, 60, 9)), ("a", a.clone())]), base::ErrorKind::Bug);
     assert_eq!(refused(&[]), base::ErrorKind::Bug);
@@ -314,7 +315,8 @@ fn golden_block_with_time_slices() {
     let spans = |service: u8, times: Range<i64>| {
         let span = |start_ns: i64| {
             let attributes = vec![("odd".to_owned(), model::attribute::Value::Int(start_ns % 2))];
-            let (trace_id, span_id) = ([start_ns as u8; 16], [service; 8]);
+            let trace_id = [start_ns as u8; 16];
+            let span_id = [service; 8];
             let span = model::span::Span { trace_id, span_id, start_ns, attributes, ..Default::default() };
             let mut body = Vec::new();
             span.encode_body(&mut body);
@@ -341,7 +343,8 @@ fn golden_block_with_time_slices() {
     let older: [&[u8]; 2] =
         [include_bytes!("golden-slices-v1.block"), include_bytes!("golden-slices-v2.block")];
     for (older, has_no_versions) in older.map(Bytes::from_static).into_iter().zip([false, true]) {
-        let (size_bytes, tail_bytes) = (older.len() as u64, tail_len(&older).unwrap());
+        let size_bytes = older.len() as u64;
+        let tail_bytes = tail_len(&older).unwrap();
         let block = open_block(&BlockMeta { size_bytes, tail_bytes, ..meta.clone() }, &older);
         assert_eq!(scan_block(&block, &older, &[], &ScanRequest::all()).0, expected);
         assert_eq!(block.has_no_versions(), has_no_versions);

@@ -365,12 +365,14 @@ pub fn decode_with_parts(bytes: &[u8]) -> Result<(Header, Change, PartList)> {
     let (first, lines) = checked_lines(bytes)?;
     let header: Header = parse_line(first)?;
     if header.format != FORMAT || !(OLDEST_VERSION..=VERSION_WITH_PARTS).contains(&header.version) {
-        let (format, version) = (&header.format, header.version);
+        let format = &header.format;
+        let version = header.version;
         return Err(Error::invalid(format!(
             "the catalogue has format {format:?} version {version}, this program reads only {FORMAT:?} versions {OLDEST_VERSION} to {VERSION_WITH_PARTS}"
         )));
     }
-    let (mut change, mut list) = (Change::default(), PartList::default());
+    let mut change = Change::default();
+    let mut list = PartList::default();
     for line in lines {
         match parse_line(line)? {
             ChangeRecord::Reset(reset) => change.reset = reset,

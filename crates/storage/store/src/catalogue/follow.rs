@@ -107,7 +107,8 @@ impl Catalogue {
             if mark.is_some() && mark == log.mark && self.is_recent(log.read_ns, UNANNOUNCED_NS) {
                 return Ok(());
             }
-            let (known, now_ns) = (self.state().sequence, self.clock.now_ns());
+            let known = self.state().sequence;
+            let now_ns = self.clock.now_ns();
             if self.is_watching(&log) {
                 log.watched_ns = Some(now_ns);
             }
@@ -166,7 +167,8 @@ impl Catalogue {
 
     /// Lists the log, and repairs it unless a new process could read all of it.
     async fn audit(&self, log: &mut LogStatus) -> Result<()> {
-        let (known, now_ns) = (self.state().sequence, self.clock.now_ns());
+        let known = self.state().sequence;
+        let now_ns = self.clock.now_ns();
         let listing = self.list_log().await?;
         let snapshot = listing.numbers(ObjectKind::Snapshot).next_back().map(|at| (at, ObjectKind::Snapshot));
         let base = log.base.max(snapshot);
@@ -200,7 +202,8 @@ impl Catalogue {
     /// Follows the log from a stale state, so that an outage does not make each node read all blocks. Returns false unless a listing
     /// shows that the log continues this state.
     async fn resume(&self, log: &LogStatus) -> Result<bool> {
-        let (anchor, listing) = (self.anchor(), self.list_log().await?);
+        let anchor = self.anchor();
+        let listing = self.list_log().await?;
         if anchor.is_none() || log.has_new_strays(&listing) || !self.is_anchored(anchor).await? {
             return Ok(false);
         }
@@ -304,7 +307,8 @@ impl Catalogue {
 
     /// Applies `entry` to the state. Returns false if it is not the next one.
     pub(super) fn apply_entry(&self, entry: &LogObject) -> bool {
-        let (mut tip, change) = (self.tip.lock(), &entry.change);
+        let mut tip = self.tip.lock();
+        let change = &entry.change;
         let mut state = (*self.state()).clone();
         if state.sequence + 1 != entry.id.0 {
             return false;

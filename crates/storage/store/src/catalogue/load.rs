@@ -190,7 +190,8 @@ impl Catalogue {
     }
 
     async fn load_listed(&self) -> Result<LoadedLog> {
-        let (listing, mut loaded) = (self.list_log().await?, LoadedLog::default());
+        let listing = self.list_log().await?;
+        let mut loaded = LoadedLog::default();
         let snapshots: Vec<u64> = listing.numbers(ObjectKind::Snapshot).rev().collect();
         let mut unreadable = PartSet::new();
         for sequence in snapshots {

@@ -118,7 +118,8 @@ impl Catalogue {
         loaded: &LoadedLog,
         known: u64,
     ) -> Result<BesideLostParts> {
-        let (mut beside, mut changes) = (BesideLostParts::default(), Vec::new());
+        let mut beside = BesideLostParts::default();
+        let mut changes = Vec::new();
         if !loaded.is_damaged || loaded.listing.last() < known || self.list_parts().await?.is_empty() {
             return Ok(beside);
         }

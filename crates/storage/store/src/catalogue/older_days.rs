@@ -139,8 +139,8 @@ impl DayCache {
     /// Drops the least recently used parts until at most `blocks_max` blocks are left. A part is dropped only
     /// if `may_go` returns true for its hash and its time of last use. Returns whether any part was dropped.
     fn evict(&mut self, blocks_max: usize, may_go: impl Fn(&str, i64) -> bool) -> bool {
-        let (mut blocks, before) =
-            (self.parts.values().map(|part| part.blocks.len()).sum::<usize>(), self.parts.len());
+        let mut blocks = self.parts.values().map(|part| part.blocks.len()).sum::<usize>();
+        let before = self.parts.len();
         let mut by_use: Vec<_> = self.parts.iter().map(|(hash, part)| (part.used_ns, hash.clone())).collect();
         by_use.sort_unstable();
         for (used_ns, hash) in by_use {
@@ -260,7 +260,8 @@ impl Catalogue {
     /// Brings the cached view up to date with the state, and returns it. `None` if the view lacks `wanted`
     /// parts, or if an entry that it needs is not in memory.
     fn cached_view(&self, wanted: QueryScope<'_>) -> Option<Arc<State>> {
-        let (sequence, mut cache) = (self.state().sequence, self.older.cache.lock());
+        let sequence = self.state().sequence;
+        let mut cache = self.older.cache.lock();
         let (known, (snapshot, _)) = cache.view.clone().zip(cache.snapshot.clone())?;
         if wanted.is_some_and(|is_wanted| known.unread.iter().any(is_wanted)) {
             return None;
@@ -310,7 +311,8 @@ impl Catalogue {
 
     /// Makes the background work read the whole log, and repair it if necessary.
     pub(super) fn note_damage(&self) {
-        let (_tip, mut cache) = (self.tip.lock(), self.older.cache.lock());
+        let _tip = self.tip.lock();
+        let mut cache = self.older.cache.lock();
         cache.has_met_damage = !self.state().is_complete();
     }
 
@@ -323,7 +325,8 @@ impl Catalogue {
     /// set.
     async fn try_build_view(&self, wanted: QueryScope<'_>, looks_again: bool) -> Result<Option<Arc<State>>> {
         let (sequence, anchor, epoch, known) = {
-            let (tip, cache) = (self.tip.lock(), self.older.cache.lock());
+            let tip = self.tip.lock();
+            let cache = self.older.cache.lock();
             (self.state().sequence, tip.anchor, cache.epoch, cache.snapshot.clone())
         };
         let (snapshot, found_ns) = match known {
@@ -340,7 +343,8 @@ impl Catalogue {
         }
         let entries = self.entries_behind(snapshot.sequence, sequence).await?;
         self.cache_parts(&snapshot, wanted).await?;
-        let (mut cached, mut unread) = (Vec::new(), Vec::new());
+        let mut cached = Vec::new();
+        let mut unread = Vec::new();
         {
             let cache = self.older.cache.lock();
             for part in &snapshot.list.parts {
@@ -351,7 +355,8 @@ impl Catalogue {
             }
         }
         let lines = cached.iter().map(|blocks| blocks.len()).sum::<usize>() + snapshot.change.line_count();
-        let (shared, changes) = (snapshot.clone(), entries.clone());
+        let shared = snapshot.clone();
+        let changes = entries.clone();
         let job = move || {
             let mut view = State::for_reads(unread);
             cached.iter().for_each(|blocks| view.place(blocks));
@@ -487,7 +492,8 @@ impl Catalogue {
         }
         drop(turn);
         // No state is loaded while this lock is held, so a caller of `complete_state` either is noticed here or loads all blocks after it.
-        let (_completing, _log) = (self.completing.lock().await, self.log.lock().await);
+        let _completing = self.completing.lock().await;
+        let _log = self.log.lock().await;
         let state = self.state();
         if !is_large || !may_shrink() {
             return Ok(());
@@ -495,10 +501,12 @@ impl Catalogue {
         if self.is_compactor() {
             return self.unload_other_days().await;
         }
-        let (shared, count) = (state.clone(), self.policy.large_blocks / 2);
+        let shared = state.clone();
+        let count = self.policy.large_blocks / 2;
         let newest = run_snapshot_job(state.block_count(), move || Ok(shared.newest(count))).await?;
         {
-            let (_tip, mut cache) = (self.tip.lock(), self.older.cache.lock());
+            let _tip = self.tip.lock();
+            let mut cache = self.older.cache.lock();
             // A query may have applied an entry meanwhile, and a refresh may have loaded another log before that.
             if Arc::ptr_eq(&state, &self.state()) && cache.snapshot.is_some() {
                 cache.tenants.extend(state.tenants().cloned());

@@ -117,7 +117,8 @@ impl Catalogue {
     pub(super) async fn encode_outline(&self, state: &Arc<State>, blocks: usize) -> Result<Bytes> {
         let mut header =
             Header::new(ObjectKind::Snapshot, self.signal, state.sequence, &self.writer(), rand::random());
-        let (shared, now_ns) = (state.clone(), self.clock.confirmed_ns());
+        let shared = state.clone();
+        let now_ns = self.clock.confirmed_ns();
         let job = move || {
             let (since_ns, change) = shared.outline(blocks, now_ns);
             header.since_ns = Some(since_ns);

@@ -89,7 +89,8 @@ impl DayReader<'_> {
     }
 
     async fn read_descriptions(&mut self, date: &str) -> Result<Descriptions> {
-        let (catalogue, sequence) = (self.catalogue, self.sequence);
+        let catalogue = self.catalogue;
+        let sequence = self.sequence;
         let (snapshot, entries) = match &mut self.source {
             Some(source) => source,
             unread => {
@@ -214,7 +215,8 @@ impl Catalogue {
     /// Loads the days that this process has taken over. One that changes meanwhile is read again.
     async fn load_held_days(&self) -> Result<()> {
         for _ in 0..LOAD_ATTEMPTS {
-            let (state, held_days) = (self.state(), &self.policy.held_days);
+            let state = self.state();
+            let held_days = &self.policy.held_days;
             let mut by_date: BTreeMap<String, Vec<NamedDay>> = BTreeMap::new();
             for day in named_days(&state, |tenant, day| !day.is_loaded() && is_held(held_days, tenant, day)) {
                 by_date.entry(date_of(&day.1).to_owned()).or_default().push(day);
@@ -222,7 +224,8 @@ impl Catalogue {
             if by_date.is_empty() {
                 break;
             }
-            let (mut reader, mut loaded) = (self.day_reader(state.sequence), Vec::new());
+            let mut reader = self.day_reader(state.sequence);
+            let mut loaded = Vec::new();
             drop(state);
             // Unload the days that this process has handed over first, or it would hold both its old and its
             // new days.
@@ -263,7 +266,8 @@ impl Catalogue {
             for (sequence, change) in self.entries_behind(read.sequence, self.state().sequence).await? {
                 read.apply(sequence, &change);
             }
-            let (mut tip, state) = (self.tip.lock(), self.state());
+            let mut tip = self.tip.lock();
+            let state = self.state();
             if state.sequence == read.sequence {
                 (log.days, tip.entries) = (stored, (read.sequence - snapshot.sequence) as usize);
                 self.state.store(Arc::new(state.with_blocks_of(&read)));
@@ -275,9 +279,11 @@ impl Catalogue {
 
     /// The blocks of `snapshot`. Each day is unloaded before the next one is read, unless it is kept.
     async fn read_day_by_day(&self, snapshot: &Snapshot) -> Result<State> {
-        let (mut state, kept) = (State::default(), self.kept_days(snapshot));
+        let mut state = State::default();
+        let kept = self.kept_days(snapshot);
         for parts in snapshot.list.parts.chunk_by(|one, next| one.day == next.day) {
-            let (blocks, kept) = (self.read_blocks_of(parts.to_vec()).await?, kept.clone());
+            let blocks = self.read_blocks_of(parts.to_vec()).await?;
+            let kept = kept.clone();
             state = run_snapshot_job(blocks.len(), move || {
                 state.place(&blocks);
                 let folders = blocks.iter().map(|block| (&block.meta.tenant, folder_of(&block.meta.name)));
@@ -305,7 +311,8 @@ impl Catalogue {
     }
 
     async fn read_blocks_of(&self, parts: Vec<PartMeta>) -> Result<Vec<ListedBlock>> {
-        let (mut parts, mut all) = (self.read_parts(parts), Vec::new());
+        let mut parts = self.read_parts(parts);
+        let mut all = Vec::new();
         while let Some((_, blocks)) = parts.next().await {
             all.extend(blocks?);
         }

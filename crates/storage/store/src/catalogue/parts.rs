@@ -154,7 +154,8 @@ fn block_count(days: &[Arc<Day>]) -> usize {
 
 /// Divides the blocks of one day into parts of about `part_blocks`.
 fn cut(days: &[Arc<Day>], part_blocks: usize) -> Vec<Vec<ListedBlock>> {
-    let (mut parts, mut part) = (Vec::new(), Vec::new());
+    let mut parts = Vec::new();
+    let mut part = Vec::new();
     for day in days {
         let mut blocks: Vec<_> = day.blocks().collect();
         blocks.sort_unstable_by(|one, other| one.position().cmp(other.position()));
@@ -233,12 +234,14 @@ impl Catalogue {
             if !(state.is_complete() || writes_parts && state.has_all_names()) {
                 return Err(Error::bug("a snapshot of the catalogue would lack older blocks"));
             }
-            let (shared, now_ns) = (state.clone(), self.clock.confirmed_ns());
+            let shared = state.clone();
+            let now_ns = self.clock.confirmed_ns();
             if !writes_parts {
                 let job = move || encode(&header, &Change { deleted, ..shared.as_change(now_ns) });
                 return run_snapshot_job(state.line_count(), job).await;
             }
-            let (sizes, days) = (self.list_parts().await?, state.days());
+            let sizes = self.list_parts().await?;
+            let days = state.days();
             stored.0.retain(|name, _| days.contains_key(name));
             let mut reader = self.day_reader(state.sequence);
             for (name, days) in days {
@@ -273,7 +276,8 @@ impl Catalogue {
         sizes: &'a PartSizes,
     ) -> BoxFuture<'a, Result<Vec<PartMeta>>> {
         Box::pin(async move {
-            let (shared, part_blocks) = (days.to_vec(), self.policy.part_blocks);
+            let shared = days.to_vec();
+            let part_blocks = self.policy.part_blocks;
             let parts = run_snapshot_job(block_count(days), move || Ok(cut(&shared, part_blocks))).await?;
             let write = |blocks: Vec<ListedBlock>| async move {
                 let day = name.to_owned();
@@ -308,7 +312,8 @@ impl Catalogue {
     }
 
     async fn read_part(&self, part: &PartMeta) -> Result<Vec<ListedBlock>> {
-        let (name, xxh3) = (self.part_name(part), part.xxh3.clone());
+        let name = self.part_name(part);
+        let xxh3 = part.xxh3.clone();
         let bytes = self.bucket.get(&name).await?;
         let job = move || {
             if part_hash(&bytes) == xxh3 {
@@ -334,7 +339,8 @@ impl Catalogue {
         {
             return Err(lacks(&name));
         }
-        let (mut state, mut parts) = (State::default(), self.read_parts(object.list.parts.clone()));
+        let mut state = State::default();
+        let mut parts = self.read_parts(object.list.parts.clone());
         while let Some((part, blocks)) = parts.next().await {
             let blocks = match blocks {
                 Err(error) if matches!(error.kind(), ErrorKind::Missing | ErrorKind::Corrupt) => {
@@ -368,7 +374,8 @@ impl Catalogue {
         seen: &mut PartSet,
     ) -> Result<Vec<PartMeta>> {
         parts.retain(|part| seen.insert(self.part_name(part)));
-        let (mut parts, mut unreadable) = (self.read_parts(parts), Vec::new());
+        let mut parts = self.read_parts(parts);
+        let mut unreadable = Vec::new();
         while let Some((part, blocks)) = parts.next().await {
             match blocks {
                 // The blocks get new positions, because the positions in the parts of different writers are not comparable.

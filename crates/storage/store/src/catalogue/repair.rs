@@ -148,8 +148,10 @@ impl Catalogue {
         Box::pin(async move {
             // `last` is the end of the loaded log. `known` is the highest entry that this process has applied
             // or was told about.
-            let (own, last) = (self.state(), loaded.state.sequence);
-            let (known, has_strays) = (own.sequence.max(log.told), log.has_new_strays(&loaded.listing));
+            let own = self.state();
+            let last = loaded.state.sequence;
+            let known = own.sequence.max(log.told);
+            let has_strays = log.has_new_strays(&loaded.listing);
             if last < known && self.list_log().await?.last() >= known {
                 // A query has read newer entries during the load.
                 return Ok(true);

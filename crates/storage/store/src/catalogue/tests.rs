@@ -42,7 +42,8 @@ fn names(catalogue: &Catalogue) -> BTreeSet<String> {
 
 #[tokio::test]
 async fn committed_changes_are_visible_after_opening() {
-    let (bucket, clock) = (Bucket::memory(), Clock::manual(NOW_NS));
+    let bucket = Bucket::memory();
+    let clock = Clock::manual(NOW_NS);
     let first = open(&bucket, "a", &clock);
     first.refresh().await.unwrap();
     let mut expected = BTreeSet::new();
@@ -67,7 +68,8 @@ async fn committed_changes_are_visible_after_opening() {
 
 #[tokio::test]
 async fn a_repeated_commit_writes_no_entry() {
-    let (bucket, clock) = (Bucket::memory(), Clock::manual(NOW_NS));
+    let bucket = Bucket::memory();
+    let clock = Clock::manual(NOW_NS);
     let catalogue = open(&bucket, "a", &clock);
     let meta = add(&catalogue, 1).await;
     let sequence = catalogue.state().sequence;
@@ -80,7 +82,8 @@ async fn a_repeated_commit_writes_no_entry() {
 async fn concurrent_writers_lose_no_entries() {
     const WRITERS: i64 = 4;
     const COMMITS: i64 = 40;
-    let (bucket, clock) = (Bucket::memory(), Clock::manual(NOW_NS));
+    let bucket = Bucket::memory();
+    let clock = Clock::manual(NOW_NS);
     let writers = (0..WRITERS).map(|writer| {
         let catalogue = open(&bucket, &writer.to_string(), &clock);
         tokio::spawn(async move {
@@ -110,7 +113,8 @@ async fn objects(bucket: &Bucket) -> (usize, usize) {
 
 #[tokio::test]
 async fn entries_are_deleted_an_hour_after_a_snapshot() {
-    let (bucket, clock) = (Bucket::memory(), Clock::manual(NOW_NS));
+    let bucket = Bucket::memory();
+    let clock = Clock::manual(NOW_NS);
     let catalogue = open(&bucket, "a", &clock);
     for number in 0..200 {
         add(&catalogue, number).await;
@@ -132,8 +136,10 @@ async fn entries_are_deleted_an_hour_after_a_snapshot() {
 
 #[tokio::test]
 async fn a_writer_with_outdated_state_reads_before_it_commits() {
-    let (bucket, clock) = (Bucket::memory(), Clock::manual(NOW_NS));
-    let (sleeper, busy) = (open(&bucket, "a", &clock), open(&bucket, "b", &clock));
+    let bucket = Bucket::memory();
+    let clock = Clock::manual(NOW_NS);
+    let sleeper = open(&bucket, "a", &clock);
+    let busy = open(&bucket, "b", &clock);
     add(&sleeper, 1).await;
     for number in 1000..1200 {
         add(&busy, number).await;
@@ -152,7 +158,8 @@ async fn a_writer_with_outdated_state_reads_before_it_commits() {
 #[tokio::test]
 async fn a_damaged_catalogue_is_rebuilt_from_the_blocks() {
     for damage in ["entry", "missing"] {
-        let (bucket, clock) = (Bucket::memory(), Clock::manual(NOW_NS));
+        let bucket = Bucket::memory();
+        let clock = Clock::manual(NOW_NS);
         let catalogue = open(&bucket, "a", &clock);
         let mut expected = BTreeSet::new();
         for number in 0..5 {
@@ -177,7 +184,8 @@ async fn a_damaged_catalogue_is_rebuilt_from_the_blocks() {
 
 #[tokio::test]
 async fn a_damaged_snapshot_is_skipped() {
-    let (bucket, clock) = (Bucket::memory(), Clock::manual(NOW_NS));
+    let bucket = Bucket::memory();
+    let clock = Clock::manual(NOW_NS);
     let catalogue = open(&bucket, "a", &clock);
     for number in 0..70 {
         add(&catalogue, number).await;
@@ -193,7 +201,8 @@ async fn a_damaged_snapshot_is_skipped() {
 
 #[tokio::test]
 async fn a_lost_catalogue_is_rebuilt_from_the_blocks() {
-    let (bucket, clock) = (Bucket::memory(), Clock::manual(0));
+    let bucket = Bucket::memory();
+    let clock = Clock::manual(0);
     let catalogue = open(&bucket, "w", &clock);
     catalogue.open().await.unwrap();
     assert_eq!(objects(&bucket).await, (0, 0), "without blocks there is nothing to make");
@@ -210,7 +219,8 @@ async fn a_lost_catalogue_is_rebuilt_from_the_blocks() {
 
 #[tokio::test]
 async fn rebuilding_keeps_checkpoints() {
-    let (bucket, clock) = (Bucket::memory(), Clock::manual(NOW_NS));
+    let bucket = Bucket::memory();
+    let clock = Clock::manual(NOW_NS);
     let catalogue = open(&bucket, "a", &clock);
     for number in 0..3 {
         add(&catalogue, number).await;
@@ -243,7 +253,8 @@ fn only_numbered_objects_belong_to_the_catalogue() {
 #[tokio::test]
 async fn flushes_that_wait_together_become_one_entry() {
     const TENANTS: u64 = 100;
-    let (bucket, clock) = (Bucket::memory(), Clock::manual(NOW_NS));
+    let bucket = Bucket::memory();
+    let clock = Clock::manual(NOW_NS);
     let catalogue = Arc::new(open(&bucket, "a", &clock));
     let (meta, _) = block(1);
     let flush = |number: u64| {
@@ -260,7 +271,8 @@ async fn flushes_that_wait_together_become_one_entry() {
     let log = catalogue.log.lock().await;
     let commits: Vec<_> = (0..TENANTS)
         .map(|number| {
-            let (catalogue, change) = (catalogue.clone(), flush(number));
+            let catalogue = catalogue.clone();
+            let change = flush(number);
             tokio::spawn(async move {
                 let _announcement = catalogue.announce_flush();
                 tokio::task::yield_now().await;

@@ -158,7 +158,8 @@ impl Catalogue {
         if loaded.is_damaged {
             ids.extend(&loaded.listing.run);
         }
-        let (mut remains, mut seen) = (State::default(), PartSet::new());
+        let mut remains = State::default();
+        let mut seen = PartSet::new();
         for id in ids {
             match self.read_object(&self.bucket, id).await {
                 Ok(object) => {
@@ -182,7 +183,8 @@ impl Catalogue {
     async fn missing_blocks(&self, sides: &Sides<'_>, knowledge: &Knowledge) -> Result<Change> {
         // The blocks are listed after the entries are read, so no checkpoint covers a block that the listing has missed.
         let objects = if knowledge.lacks_entries { self.listed_blocks().await? } else { Vec::new() };
-        let (mut added, mut removed) = (sides.unlisted(), sides.unknown_tombstones());
+        let mut added = sides.unlisted();
+        let mut removed = sides.unknown_tombstones();
         let listed: HashSet<&str> = objects.iter().map(|object| object.name.as_str()).collect();
         let unsure = added.iter().map(|meta| &meta.name).filter(|name| !listed.contains(name.as_str()));
         // A listing is no proof of a loss, and a block that is left out by mistake would be deleted as an orphan.
@@ -218,7 +220,8 @@ impl Catalogue {
                 || sides.beside_lost_parts.has(&meta.tenant, &meta.name)
         });
         if let Some(meta) = left_out.first().filter(|_| knowledge.lacks_entries) {
-            let (block, blocks) = (&meta.name, left_out.len());
+            let block = &meta.name;
+            let blocks = left_out.len();
             tracing::warn!(block, blocks, "the catalogue leaves out blocks that were compacted or are lost");
         }
         // A complete state of this process has its blocks in the right order. The other blocks follow, sorted
@@ -283,7 +286,8 @@ impl Catalogue {
 
     /// Catalogue data of a block, or `None` if it is damaged.
     async fn read_meta(&self, object: Object) -> Result<Option<BlockMeta>> {
-        let (name, size) = (object.name.as_str(), object.bytes);
+        let name = object.name.as_str();
+        let size = object.bytes;
         let tail = |bytes: u64| async move {
             let start =
                 size.checked_sub(bytes).ok_or_else(|| Error::corrupt(format!("{name} is truncated")))?;

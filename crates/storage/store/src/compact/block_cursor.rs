@@ -105,7 +105,8 @@ impl BlockCursor {
         runs.sort_by_key(|(_, run)| run.ordinal);
         // Cut the runs into batches of about `BATCH_BYTES`. Each batch groups its runs by the page's position
         // in `pages`.
-        let (mut batches, mut bytes) = (Vec::<BTreeMap<usize, Vec<PlannedRun>>>::new(), 0u64);
+        let mut batches = Vec::<BTreeMap<usize, Vec<PlannedRun>>>::new();
+        let mut bytes = 0u64;
         for (at, run) in runs {
             bytes = bytes.saturating_add(run.bytes);
             if batches.is_empty() || bytes > BATCH_BYTES {
@@ -251,7 +252,8 @@ impl Engine {
     ) -> Result<Option<(BlockCursor, T)>> {
         let ranges = cursor.ranges_to_fetch()?;
         if !ranges.is_empty() {
-            let (stats, round_trips) = (ScanStats::default(), RoundTrips::default());
+            let stats = ScanStats::default();
+            let round_trips = RoundTrips::default();
             let parts =
                 self.block_cache.fetch_ranges(cursor.block.meta(), &ranges, &stats, &round_trips).await?;
             cursor.add_fetched(parts.into());

@@ -65,7 +65,8 @@ impl Engine {
             }
             let (firsts, mut groups) = jobs(self.groups_to_encode(mode, failed).await?);
             let mut round = self.round("dense_encoding", mode.scope(), firsts);
-            let (mut replaced, mut replaced_at_plan) = (0, 0);
+            let mut replaced = 0;
+            let mut replaced_at_plan = 0;
             while let Some(first) = round.next()
                 && let Some(group) = groups.remove(&first.name)
                 && size_bytes(&group) <= self.spare_bytes()
@@ -85,7 +86,8 @@ impl Engine {
     async fn groups_to_encode(&self, mode: CompactionMode, failed: &HashSet<String>) -> Result<Vec<Group>> {
         let own = self.own_blocks(mode.scope()).await?;
         let soon_ns = self.clock.confirmed_ns().saturating_add(LIFETIME_NS_MIN);
-        let (mut rules_by_tenant, mut groups) = (self.retention_rules(), Vec::new());
+        let mut rules_by_tenant = self.retention_rules();
+        let mut groups = Vec::new();
         for blocks in own.chunk_by(|one, next| one.tenant == next.tenant) {
             let rules = self.has_retention().then(|| rules_by_tenant.get(&blocks[0].tenant)).flatten();
             let is_candidate = |meta: &BlockMeta| {
@@ -173,7 +175,8 @@ impl Engine {
         mode: CompactionMode,
         replaced: &mut usize,
     ) -> Result<Group, MergeError> {
-        let (began, cursors) = (Instant::now(), self.open_inputs(inputs).await?);
+        let began = Instant::now();
+        let cursors = self.open_inputs(inputs).await?;
         // These blocks are dense already, but the catalogue has lost that mark. Restore it, and let the
         // caller plan the rest again.
         let dense = inputs.iter().zip(&cursors).filter(|(_, cursor)| cursor.block.is_dense());
@@ -188,7 +191,8 @@ impl Engine {
             return Ok(self.mark_as_done(inputs.clone()).await?);
         }
         let outputs = self.write_group(cursors, is_dense, mode).await?;
-        let (into, to_bytes) = (outputs.len(), outputs.iter().map(|meta| meta.size_bytes).sum());
+        let into = outputs.len();
+        let to_bytes = outputs.iter().map(|meta| meta.size_bytes).sum();
         if self.replace(inputs, outputs).await? {
             self.sync_points.reach(SyncPoint::Committed).await;
             self.metrics.dense_saved_bytes.add(from_bytes.saturating_sub(to_bytes) as f64);

@@ -220,7 +220,8 @@ impl Merger {
         if self.target.options.layout != Layout::TimeSlices {
             return Ok(Vec::new());
         }
-        let (mut planner, mut by_stream_bytes) = (SlicePlanner::default(), 0u64);
+        let mut planner = SlicePlanner::default();
+        let mut by_stream_bytes = 0u64;
         for (number, input) in self.inputs.iter().enumerate() {
             let fingerprints =
                 input.block.fingerprints().map_err(|error| MergeError::Input(number, error))?;

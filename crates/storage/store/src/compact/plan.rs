@@ -112,7 +112,8 @@ fn longest_group(
     let bytes_max = policy.block_bytes.saturating_mul(FULL_BLOCKS_MAX);
     let mut best: &[usize] = &[];
     for start in 0..small.len() {
-        let (mut sum, mut largest) = (0u64, 0u64);
+        let mut sum = 0u64;
+        let mut largest = 0u64;
         for (length, meta) in (1..).zip(joinable_blocks(blocks, small, start, policy.memory_bytes)) {
             sum = sum.saturating_add(meta.raw_bytes);
             largest = largest.max(meta.raw_bytes);
@@ -137,7 +138,8 @@ pub fn joinable_blocks<'b>(
     memory_bytes: u64,
 ) -> impl Iterator<Item = &'b Arc<BlockMeta>> {
     let first = small.get(start).copied().unwrap_or(0);
-    let (mut last, mut needed_bytes) = (first, 0);
+    let mut last = first;
+    let mut needed_bytes = 0;
     (1..=INPUTS_MAX).zip(small.iter().skip(start)).map_while(move |(length, at)| {
         needed_bytes += INPUT_BYTES + STREAM_BYTES * u64::from(blocks[*at].streams);
         let joins = (length <= INPUTS_MIN || needed_bytes <= memory_bytes)

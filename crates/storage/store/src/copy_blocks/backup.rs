@@ -74,7 +74,8 @@ impl BlockBackup {
         Box::pin(async move {
             loop {
                 self.source.refresh().await?;
-                let (state, gone_before) = (self.source.state(), self.gone.len());
+                let state = self.source.state();
+                let gone_before = self.gone.len();
                 let mut live: Vec<Arc<BlockMeta>> = state.all_blocks().cloned().collect();
                 live.retain(|meta| self.tenant.as_ref().is_none_or(|tenant| meta.tenant == *tenant));
                 self.copy_missing(&live, on_progress).await?;
@@ -101,7 +102,8 @@ impl BlockBackup {
             !self.was_present(meta) && !self.copied.contains(&meta.name) && !self.gone.contains(&meta.name)
         });
         let total_bytes = self.copied_bytes + missing.iter().map(|meta| meta.size_bytes).sum::<u64>();
-        let (from, to) = (&self.from, &self.to);
+        let from = &self.from;
+        let to = &self.to;
         let copies = futures_util::stream::iter(missing).map(|meta| copy_block(from, to, meta));
         let mut copies = copies.buffered(PARALLEL_BLOCKS);
         while let Some((meta, is_copied)) = copies.try_next().await? {

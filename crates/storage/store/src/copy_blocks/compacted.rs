@@ -67,7 +67,8 @@ impl RestoredInputs<'_> {
         if outputs.is_empty() {
             return Ok(());
         }
-        let (lost, mut days) = (super::lost_names(target).await?, BTreeMap::<_, Vec<_>>::new());
+        let lost = super::lost_names(target).await?;
+        let mut days = BTreeMap::<_, Vec<_>>::new();
         for meta in outputs {
             if lost.contains(&meta.name) && unless_missing(self.to.size(&meta.name).await)?.is_none() {
                 days.entry((meta.tenant.clone(), meta.day())).or_default().push(meta);
@@ -87,7 +88,8 @@ impl RestoredInputs<'_> {
     /// Returns those of a day's lost blocks that the restored inputs replace. It first tries all of them
     /// together, and then the outputs of each single compaction, which have the same receive times.
     async fn replaced_among(&self, day: Vec<Arc<BlockMeta>>) -> Result<Vec<Arc<BlockMeta>>> {
-        let (mut compactions, mut replaced) = (BTreeMap::<_, Vec<_>>::new(), Vec::new());
+        let mut compactions = BTreeMap::<_, Vec<_>>::new();
+        let mut replaced = Vec::new();
         for meta in &day {
             compactions.entry(Extent::of(meta).received_ns).or_default().push(meta.clone());
         }
@@ -136,7 +138,8 @@ impl RestoredInputs<'_> {
     /// The numbers of rows and of raw bytes in `inputs`, without duplicates.
     async fn compacted_size(&self, output: &BlockMeta, inputs: &[&BlockMeta]) -> Result<(u64, u64)> {
         let budget = ByteBudget::new("restore", MEMORY_BYTES);
-        let (mut tails, mut cursors) = (budget.lease(0)?, Vec::new());
+        let mut tails = budget.lease(0)?;
+        let mut cursors = Vec::new();
         for &meta in inputs {
             tails.grow(meta.tail_bytes)?;
             let tail = self.from.get_range(&meta.name, meta.size_bytes, meta.tail_range()).await?;
@@ -152,7 +155,8 @@ impl RestoredInputs<'_> {
             options: BlockOptions::default(),
             deletion: None,
         };
-        let (mut merger, mut size) = (Merger::new(target, cursors, &budget)?, (0, 0));
+        let mut merger = Merger::new(target, cursors, &budget)?;
+        let mut size = (0, 0);
         loop {
             let (next, step) = merger.step();
             merger = next;

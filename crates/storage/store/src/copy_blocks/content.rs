@@ -67,7 +67,8 @@ impl BlockContent {
     /// Encodes the rows that `deletion` leaves, in the formats of this block.
     pub fn without(&self, deletion: Arc<dyn Deletion>) -> Result<Vec<(BlockMeta, Bytes)>> {
         // No memory budget is needed, because only one block is processed.
-        let (meta, budget) = (self.block.meta(), ByteBudget::unbounded("restore"));
+        let meta = self.block.meta();
+        let budget = ByteBudget::unbounded("restore");
         let target = MergeTarget {
             tenant: meta.tenant.clone(),
             signal: meta.signal,
@@ -78,7 +79,8 @@ impl BlockContent {
             deletion: Some(deletion),
         };
         let input = BlockCursor::new(self.block.clone(), &self.ordinals(), &budget)?;
-        let (mut merger, mut blocks) = (Merger::new(target, vec![input], &budget)?, Vec::new());
+        let mut merger = Merger::new(target, vec![input], &budget)?;
+        let mut blocks = Vec::new();
         loop {
             let (next, step) = merger.step();
             merger = next;

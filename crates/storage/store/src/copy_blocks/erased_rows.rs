@@ -48,7 +48,8 @@ impl StoredVersions {
         blocks: &[Arc<BlockMeta>],
     ) -> Result<Option<Self>> {
         let ErasableRows { is_erasable, remainder, .. } = erasable;
-        let (mut rows, mut remainders) = (HashSet::new(), HashSet::new());
+        let mut rows = HashSet::new();
+        let mut remainders = HashSet::new();
         for meta in blocks {
             let Some(content) = BlockContent::read(bucket, meta).await? else { continue };
             let mut ordinals = content.ordinals();

@@ -64,7 +64,8 @@ impl ConflictingRows {
     pub fn find_in(&self, content: &BlockContent) -> Result<LeftOutRows> {
         let mut found = LeftOutRows::default();
         content.visit(&content.ordinals(), |stream, rows| {
-            let (conflicts, mut first) = (self.overlap.conflicts(stream.labels.as_ref(), rows), 0);
+            let conflicts = self.overlap.conflicts(stream.labels.as_ref(), rows);
+            let mut first = 0;
             for equal in conflicts.chunk_by(|one, next| one == next) {
                 let times_ns = (rows.ts_ns[first], rows.ts_ns[first + equal.len() - 1]);
                 if let Some(conflict) = equal[0] {

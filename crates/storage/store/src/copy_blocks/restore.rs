@@ -186,7 +186,8 @@ impl<'a> Run<'a> {
             total_bytes: 0,
             outcome: RestoreOutcome::default(),
         };
-        let (state, signal) = (run.target.state(), run.restore.signal);
+        let state = run.target.state();
+        let signal = run.restore.signal;
         for meta in run.restore.blocks.iter().filter(|meta| meta.signal == signal) {
             if !run.is_intact(&state, meta) {
                 run.total_bytes += meta.size_bytes;
@@ -224,7 +225,8 @@ impl<'a> Run<'a> {
         mut blocks: &[Arc<BlockMeta>],
         on_progress: &mut (dyn FnMut(u64, u64) + Send),
     ) -> Result<()> {
-        let (mut plan, mut attempts) = (self.plan(blocks).await?, 1);
+        let mut plan = self.plan(blocks).await?;
+        let mut attempts = 1;
         while !blocks.is_empty() {
             let group = next_group(blocks);
             let PutBlocks { added, outcome } = self.put_group(&group, &plan, on_progress).await?;
@@ -260,7 +262,8 @@ impl<'a> Run<'a> {
     /// no other blocks in that range.
     async fn plan(&self, blocks: &[Arc<BlockMeta>]) -> Result<Plan> {
         self.target.refresh().await?;
-        let (state, mut plan) = (self.target.state(), Plan::default());
+        let state = self.target.state();
+        let mut plan = Plan::default();
         let mut times_ns = BTreeMap::<Tenant, (i64, i64)>::new();
         for meta in blocks {
             let known = times_ns.entry(meta.tenant.clone()).or_insert((meta.min_ns, meta.max_ns));
@@ -329,7 +332,8 @@ impl<'a> Run<'a> {
         plan: &Plan,
         on_progress: &mut (dyn FnMut(u64, u64) + Send),
     ) -> Result<PutBlocks> {
-        let (mut all, mut done_bytes) = (PutBlocks::default(), self.done_bytes);
+        let mut all = PutBlocks::default();
+        let mut done_bytes = self.done_bytes;
         let puts = futures_util::stream::iter(0..group.len()).map(|at| self.put_block(&group[at], plan));
         let mut puts = puts.buffered(PARALLEL_BLOCKS);
         for meta in group {
@@ -344,7 +348,8 @@ impl<'a> Run<'a> {
 
     /// Puts what the storage lacks of one block.
     async fn put_block(&self, meta: &BlockMeta, plan: &Plan) -> Result<PutBlocks> {
-        let (state, mut put) = (self.target.state(), PutBlocks::default());
+        let state = self.target.state();
+        let mut put = PutBlocks::default();
         let is_unchanged = !plan.by_tenant.contains_key(&meta.tenant) && !state.has_tombstone(&meta.name);
         if self.restore.dry_run
             && is_unchanged

@@ -96,7 +96,8 @@ async fn read_sums((bucket, blocks): Side<'_>, range: TimeRange) -> Result<BTree
 /// Adds the sums in one block to `sums`. Every series that looks like a sum is added to `unrecorded`. Records
 /// are searched for only in series that have a run across midnight or up to it.
 fn add_sums(content: &BlockContent, range: TimeRange, sums: &mut BTreeMap<Day, DaySums>) -> Result<()> {
-    let (block, mut with_midnight) = (&content.block, Vec::new());
+    let block = &content.block;
+    let mut with_midnight = Vec::new();
     for ordinal in content.ordinals() {
         let runs = block.run_stats(ordinal, range);
         if runs.iter().any(|run| day_of(run.min_ns) != day_of(run.max_ns.saturating_add(1))) {
@@ -236,7 +237,8 @@ impl SumOverlap {
         let stored = read_sums(storage, range).await?;
         let mut days: BTreeMap<Day, DayOverlap> =
             stored.iter().map(|(day, sums)| (*day, DayOverlap::new(*day, sums, deletions))).collect();
-        let (mut new, mut all_sums) = (BTreeMap::new(), HashSet::new());
+        let mut new = BTreeMap::new();
+        let mut all_sums = HashSet::new();
         for (day, sums) in read_sums(backup, range).await? {
             all_sums.extend(sums.recorded.keys().copied());
             let sums = NewSums::new(sums, stored.get(&day), days.entry(day).or_default());

@@ -46,7 +46,9 @@ async fn copy(from: &Bucket, to: &Bucket, tenant: Option<&Tenant>) -> CopyStats 
 
 #[tokio::test]
 async fn a_repeated_copy_adds_only_new_blocks() {
-    let (from, to, tenant) = (Bucket::memory(), Bucket::memory(), Tenant::single());
+    let from = Bucket::memory();
+    let to = Bucket::memory();
+    let tenant = Tenant::single();
     let mut expected = BTreeSet::new();
     for number in 0..70 {
         expected.insert(add(&from, &tenant, number).await);
@@ -61,8 +63,11 @@ async fn a_repeated_copy_adds_only_new_blocks() {
 
 #[tokio::test]
 async fn blocks_that_are_merged_during_the_copy_are_not_missing() {
-    let (from, to, tenant) = (Bucket::memory(), Bucket::memory(), Tenant::single());
-    let (kept, merged) = (add(&from, &tenant, 1).await, add(&from, &tenant, 2).await);
+    let from = Bucket::memory();
+    let to = Bucket::memory();
+    let tenant = Tenant::single();
+    let kept = add(&from, &tenant, 1).await;
+    let merged = add(&from, &tenant, 2).await;
     let mut copy = BlockCopy::new(&from, &to, Signal::Line, None).await.unwrap();
     // The object of a compacted block is deleted after a while, which a long copy exceeds.
     let into = add(&from, &tenant, 3).await;
@@ -79,9 +84,12 @@ async fn blocks_that_are_merged_during_the_copy_are_not_missing() {
 
 #[tokio::test]
 async fn lost_blocks_fail_a_copy_after_the_others_and_return_from_a_backup() {
-    let (from, backup, tenant) = (Bucket::memory(), Bucket::memory(), Tenant::single());
-    let (gone, cut, kept) =
-        (add(&from, &tenant, 1).await, add(&from, &tenant, 2).await, add(&from, &tenant, 3).await);
+    let from = Bucket::memory();
+    let backup = Bucket::memory();
+    let tenant = Tenant::single();
+    let gone = add(&from, &tenant, 1).await;
+    let cut = add(&from, &tenant, 2).await;
+    let kept = add(&from, &tenant, 3).await;
     copy(&from, &backup, None).await;
     from.delete(&gone).await.unwrap();
     from.delete(&cut).await.unwrap();
@@ -103,8 +111,11 @@ async fn lost_blocks_fail_a_copy_after_the_others_and_return_from_a_backup() {
 
 #[tokio::test]
 async fn a_damaged_block_fails_each_backup_and_is_moved_as_it_is() {
-    let (from, to, tenant) = (Bucket::memory(), Bucket::memory(), Tenant::single());
-    let (damaged, kept) = (add(&from, &tenant, 1).await, add(&from, &tenant, 2).await);
+    let from = Bucket::memory();
+    let to = Bucket::memory();
+    let tenant = Tenant::single();
+    let damaged = add(&from, &tenant, 1).await;
+    let kept = add(&from, &tenant, 2).await;
     let mut bytes = from.get(&damaged).await.unwrap().to_vec();
     bytes[10] ^= 1;
     from.delete(&damaged).await.unwrap();
@@ -124,7 +135,8 @@ async fn a_damaged_block_fails_each_backup_and_is_moved_as_it_is() {
 
 #[tokio::test]
 async fn one_tenant_is_copied_into_a_bucket_with_others() {
-    let (from, to) = (Bucket::memory(), Bucket::memory());
+    let from = Bucket::memory();
+    let to = Bucket::memory();
     let [blue, red] = ["blue", "red"].map(|name| Tenant::new(name).unwrap());
     let moved = add(&from, &blue, 1).await;
     add(&from, &red, 2).await;

@@ -136,7 +136,8 @@ impl StoredWeights {
     }
 
     fn add(&mut self, labels: LabelsRef<'_>, rows: &RowColumns) {
-        let (marks, service) = (self.marks, self.marks.service_of(labels));
+        let marks = self.marks;
+        let service = self.marks.service_of(labels);
         let weighted = |at: usize| {
             let span = marks.facts(&rows.row(at))?;
             Some((span.window, span.weighted?))
@@ -237,7 +238,8 @@ impl BlockRows {
 
 impl Overlap for WeightOverlap {
     fn conflicts(&self, labels: LabelsRef<'_>, rows: &RowColumns) -> Vec<Option<Conflict>> {
-        let (stored, stream) = (&self.stored, model::stream::fingerprint(labels.bytes()));
+        let stored = &self.stored;
+        let stream = model::stream::fingerprint(labels.bytes());
         let spans: Vec<_> = rows.rows().map(|row| stored.marks.facts(&row)).collect();
         let is_represented = |span: &RowFacts| self.represented.contains(&(span.window, stream));
         let mut represented: Vec<bool> =

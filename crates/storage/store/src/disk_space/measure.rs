@@ -64,7 +64,8 @@ pub struct Disk {
 /// disk I/O.
 pub fn measure(engines: &[&Arc<Engine>]) -> Vec<Disk> {
     let Some(first) = engines.first() else { return Vec::new() };
-    let (wal_space, block_space) = (space_of(&first.config.wal_directory()), first.block_disk.measure());
+    let wal_space = space_of(&first.config.wal_directory());
+    let block_space = first.block_disk.measure();
     for (kind, space) in [(DiskKind::Wal, wal_space), (DiskKind::Blocks, block_space)] {
         let Some(space) = space else { continue };
         first.registry.gauge(&FREE_BYTES, &[kind.name()]).set(space.free_bytes as f64);
@@ -100,7 +101,8 @@ pub fn measure(engines: &[&Arc<Engine>]) -> Vec<Disk> {
 
 /// The sum of [`Engine::forecast`] over all signals.
 fn forecast_all(engines: &[&Arc<Engine>]) -> Option<(u64, Growth)> {
-    let (mut all_bytes, mut all_growth) = (0, Growth::default());
+    let mut all_bytes = 0;
+    let mut all_growth = Growth::default();
     for engine in engines {
         let (bytes, growth) = engine.forecast()?;
         all_bytes += bytes;

@@ -62,7 +62,8 @@ impl Engine {
                 .block_disk
                 .space(self.clock.monotonic_ns())
                 .is_some_and(|space| self.spare_bytes() < margin_bytes(space));
-        let (now_ns, mut last_ns) = (self.clock.monotonic_ns(), self.block_disk.last_shortage_ns.lock());
+        let now_ns = self.clock.monotonic_ns();
+        let mut last_ns = self.block_disk.last_shortage_ns.lock();
         if is_short {
             *last_ns = Some(now_ns);
         }

@@ -33,7 +33,8 @@ impl Engine {
         let range = TimeRange::new(meta.min_ns, meta.max_ns.saturating_add(1));
         let mut blocks = self.catalogue.blocks(&meta.tenant, range).await?;
         blocks.retain(|other| other.downsampled == meta.downsampled && is_due(other));
-        let (stats, round_trips) = (ScanStats::default(), RoundTrips::default());
+        let stats = ScanStats::default();
+        let round_trips = RoundTrips::default();
         let Some(position) = blocks.iter().position(|listed| listed.name == meta.name) else {
             return Ok(None);
         };

@@ -168,7 +168,8 @@ impl HeadEncoder {
     fn next_groups(&mut self) -> Option<(Arc<Stream>, Vec<RunGroup>)> {
         loop {
             if let Some((stream, left)) = &mut self.groups {
-                let (mut next, mut bytes) = (Vec::new(), 0);
+                let mut next = Vec::new();
+                let mut bytes = 0;
                 while bytes < STEP_BYTES
                     && let Some(group) = left.pop_front()
                 {

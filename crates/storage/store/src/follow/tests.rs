@@ -12,7 +12,8 @@ fn batch(tenant: &Tenant, bytes: usize) -> Batch {
 
 /// Number of received batches, and of batches that were reported as missed.
 fn received(following: &mut Pin<Box<dyn Stream<Item = FollowEvent> + Send>>) -> (u64, u64) {
-    let (mut batches, mut missed) = (0, 0);
+    let mut batches = 0;
+    let mut missed = 0;
     while let Some(Some(followed)) = following.next().now_or_never() {
         match followed {
             FollowEvent::Batch(_) => batches += 1,
@@ -24,7 +25,9 @@ fn received(following: &mut Pin<Box<dyn Stream<Item = FollowEvent> + Send>>) -> 
 
 #[test]
 fn a_follower_receives_new_batches_of_its_tenant() {
-    let (followers, mine, other) = (Followers::default(), Tenant::single(), Tenant::new("other").unwrap());
+    let followers = Followers::default();
+    let mine = Tenant::single();
+    let other = Tenant::new("other").unwrap();
     followers.publish(&batch(&mine, 1));
     let mut following = followers.follow(&mine);
     followers.publish(&batch(&mine, 1));
@@ -34,7 +37,8 @@ fn a_follower_receives_new_batches_of_its_tenant() {
 
 #[test]
 fn a_slow_follower_receives_the_number_of_missed_batches() {
-    let (followers, tenant) = (Followers::default(), Tenant::single());
+    let followers = Followers::default();
+    let tenant = Tenant::single();
     let mut following = followers.follow(&tenant);
     let total = QUEUE_BATCHES as u64 + 10;
     for _ in 0..total {
@@ -47,7 +51,8 @@ fn a_slow_follower_receives_the_number_of_missed_batches() {
 
 #[test]
 fn the_queue_of_a_follower_is_bounded_in_bytes() {
-    let (followers, tenant) = (Followers::default(), Tenant::single());
+    let followers = Followers::default();
+    let tenant = Tenant::single();
     let mut following = followers.follow(&tenant);
     for _ in 0..5 {
         followers.publish(&batch(&tenant, 5 << 20));
@@ -59,7 +64,8 @@ fn the_queue_of_a_follower_is_bounded_in_bytes() {
 
 #[test]
 fn closed_followers_are_removed() {
-    let (followers, tenant) = (Followers::default(), Tenant::single());
+    let followers = Followers::default();
+    let tenant = Tenant::single();
     drop(followers.follow(&tenant));
     followers.publish(&batch(&tenant, 1));
     assert_eq!(followers.followers.read().len(), 0);

@@ -9,7 +9,8 @@ const TIMES: Times = Times { now_ns: NOW_NS, confirmed_ns: NOW_NS, unflushed_ns:
 
 /// A block with the rows of the hour that began `hours` ago.
 fn block(hours: i64, size_bytes: u64) -> BlockMeta {
-    let (min_ns, max_ns) = (NOW_NS - hours * HOUR_NS, NOW_NS - (hours - 1) * HOUR_NS - 1);
+    let min_ns = NOW_NS - hours * HOUR_NS;
+    let max_ns = NOW_NS - (hours - 1) * HOUR_NS - 1;
     BlockMeta {
         name: String::new(),
         tenant: Tenant::single(),

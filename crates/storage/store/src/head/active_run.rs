@@ -36,7 +36,8 @@ impl ActiveRun {
             Self::Rows(run) => run.capacity(),
             Self::Floats(_) => 0,
         };
-        let (text_bytes, row_count) = (batch.bodies.len(), batch.row_count as usize);
+        let text_bytes = batch.bodies.len();
+        let row_count = batch.row_count as usize;
         Self::Rows(OpenRun::with_capacity(text_bytes, row_count, previous_capacity, next_bytes))
     }
 
@@ -101,7 +102,8 @@ impl ActiveRun {
         match self {
             Self::Rows(run) => run.close(),
             Self::Floats(run) => {
-                let (stats, is_ascending) = (run.stats(), run.is_ascending());
+                let stats = run.stats();
+                let is_ascending = run.is_ascending();
                 Run::of_floats(run.close(), stats, is_ascending)
             }
         }

@@ -180,8 +180,10 @@ impl OpenFloats {
         let number = self.last.integer.map_or(DIFFERENCE, |(number, _)| number);
         let segment = self.bytes.get(start..)?;
         let first_ns = first_time_ns(segment)?;
-        let (mut times_ms, mut integers) = ([0; SEGMENT_ROWS as usize], [0; SEGMENT_ROWS as usize]);
-        let (mut input, mut last) = (segment, PreviousRow::default());
+        let mut times_ms = [0; SEGMENT_ROWS as usize];
+        let mut integers = [0; SEGMENT_ROWS as usize];
+        let mut input = segment;
+        let mut last = PreviousRow::default();
         for (row, (time_ms, integer)) in times_ms.iter_mut().zip(&mut integers).enumerate() {
             take_sample(&mut input, &mut last)?;
             if row == 0 {
@@ -237,7 +239,8 @@ impl OpenFloats {
         if self.tail.room() < SAMPLE_BYTES_MAX {
             self.move_tail();
         }
-        let (at, last) = (self.tail.skip_byte(), self.last);
+        let at = self.tail.skip_byte();
+        let last = self.last;
         let step_ns = ts_ns.wrapping_sub(last.ts_ns);
         let change_ns = step_ns.wrapping_sub(last.step_ns);
         let time = match change_ns {
@@ -350,7 +353,8 @@ impl FloatRun {
 
     /// All samples as rows.
     pub fn columns(&self) -> RowColumns {
-        let (mut ts_ns, mut values) = (Vec::with_capacity(self.len()), Vec::with_capacity(self.len()));
+        let mut ts_ns = Vec::with_capacity(self.len());
+        let mut values = Vec::with_capacity(self.len());
         take_segments(&self.bytes, self.len(), &mut ts_ns, &mut values);
         let bodies = values.iter().map(|value| float_body(*value)).collect::<Vec<_>>().into_flattened();
         let ends = (0..ts_ns.len() as u32).map(|row| (row + 1) * FLOAT_BODY_BYTES as u32).collect();
@@ -362,7 +366,8 @@ impl FloatRun {
 /// range are skipped.
 fn decode(bytes: &[u8], segments: Segments, rows: u32, range: TimeRange) -> ReducedRows {
     let is_all = range == TimeRange::ALL;
-    let (mut start, mut needed) = (0, 0..rows);
+    let mut start = 0;
+    let mut needed = 0..rows;
     if segments.is_ascending && !is_all {
         for (offset, row) in segments.starts.into_iter().zip((0..rows).step_by(SEGMENT_ROWS as usize).skip(1))
         {
@@ -375,7 +380,8 @@ fn decode(bytes: &[u8], segments: Segments, rows: u32, range: TimeRange) -> Redu
             }
         }
     }
-    let (mut ts_ns, mut values) = (Vec::with_capacity(needed.len()), Vec::with_capacity(needed.len()));
+    let mut ts_ns = Vec::with_capacity(needed.len());
+    let mut values = Vec::with_capacity(needed.len());
     take_segments(bytes.get(start..).unwrap_or_default(), needed.len(), &mut ts_ns, &mut values);
     if !is_all && segments.is_ascending {
         let end = ts_ns.partition_point(|time_ns| *time_ns < range.end_ns);
@@ -409,7 +415,8 @@ fn take_segments(mut bytes: &[u8], rows: usize, ts_ns: &mut Vec<i64>, values: &m
             take_packed(&mut bytes, count, ts_ns, values)?;
             continue;
         }
-        let (mut input, mut last) = (bytes, PreviousRow::default());
+        let mut input = bytes;
+        let mut last = PreviousRow::default();
         for row in 0..count {
             take_sample(&mut input, &mut last)?;
             if row == 0 {

@@ -100,7 +100,8 @@ impl NameList {
 
 impl ValueList {
     fn new(name: &str) -> Self {
-        let (hasher, examples) = (RandomState::default(), HashTable::new());
+        let hasher = RandomState::default();
+        let examples = HashTable::new();
         Self { name: name.to_owned(), streams: 0, hasher, examples }
     }
 

@@ -27,7 +27,8 @@ impl Head {
             if late.is_empty() {
                 continue;
             }
-            let (mut streams, fingerprint) = (self.late_streams.lock(), stream.fingerprint());
+            let mut streams = self.late_streams.lock();
+            let fingerprint = stream.fingerprint();
             let (_, list) = streams.entry(fingerprint).or_insert_with(|| {
                 self.charge((STREAM_BYTES + stream.labels.bytes().len()) as u64);
                 (Arc::new(Stream { labels: stream.labels.to_owned(), fingerprint }), Vec::new())

@@ -29,7 +29,8 @@ pub fn put<const COUNT: usize>(integers: &[i64; COUNT], out: &mut Vec<u8>) {
     if width == 0 {
         return;
     }
-    let (mut word, mut filled) = (0u64, 0);
+    let mut word = 0u64;
+    let mut filled = 0;
     for rise in rises() {
         let number = (rise - least) as u64 >> shift;
         word |= number << filled;
@@ -46,9 +47,11 @@ pub fn put<const COUNT: usize>(integers: &[i64; COUNT], out: &mut Vec<u8>) {
 
 /// Reads integers from the front of `input` into `out`. Returns `None` if `input` is truncated.
 pub fn take<const COUNT: usize>(input: &mut &[u8], out: &mut [i64; COUNT]) -> Option<()> {
-    let (mut integer, least) = (unzigzag(varint::take(input)?), unzigzag(varint::take(input)?));
+    let mut integer = unzigzag(varint::take(input)?);
+    let least = unzigzag(varint::take(input)?);
     let ([shift, width], bits) = input.split_first_chunk()?;
-    let (shift, width) = (*shift, usize::from(*width));
+    let shift = *shift;
+    let width = usize::from(*width);
     *input = bits.get(((COUNT - 1) * width).div_ceil(8)..)?;
     out[0] = integer;
     let mask = (1u64 << width) - 1;

@@ -26,7 +26,8 @@ impl PackedRows {
         let Some(first_ns) = ts_ns.clone().next() else { return Self::default() };
         let steps = ts_ns.clone().skip(1).zip(ts_ns).map(|(next, before)| next.wrapping_sub(before));
         let lengths = ends.clone().scan(0, |start, end| Some(u64::from(end - std::mem::replace(start, end))));
-        let (mut least_step, mut largest_step) = (i64::MAX, i64::MIN);
+        let mut least_step = i64::MAX;
+        let mut largest_step = i64::MIN;
         for step in steps.clone() {
             (least_step, largest_step) = (least_step.min(step), largest_step.max(step));
         }

@@ -138,7 +138,9 @@ impl OpenRun {
     /// `rows` accepts at least that row.
     pub fn append(&mut self, rows: &mut BatchCursor<'_, '_>) -> u64 {
         let bytes_max = self.capacity().max(GROWABLE_BYTES_MAX);
-        let (mut duplicates, mut stats, mut is_ascending) = (0, self.stats, self.is_ascending);
+        let mut duplicates = 0;
+        let mut stats = self.stats;
+        let mut is_ascending = self.is_ascending;
         rows.reset_set_numbers();
         while let Some(row) = rows.peek() {
             // The text of accepted rows is copied in bulk, so it must be copied now for the comparison with

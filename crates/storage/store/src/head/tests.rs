@@ -140,7 +140,8 @@ fn with_word(at: usize) -> Head {
 fn the_prefilter_keeps_runs_that_may_match() {
     let prefiltered = |head: &Head, predicate: &Predicate, range: TimeRange| {
         let request = page::ScanRequest::new(range, std::slice::from_ref(predicate), model::Projection::ALL);
-        let (mut views, stats) = (head.view(&[], range), ScanStats::default());
+        let mut views = head.view(&[], range);
+        let stats = ScanStats::default();
         let visible: u64 = views.iter().flat_map(|view| &view.runs).map(|run| run.stats.rows).sum();
         head.prefilter(&mut views, range, &request.required_bytes().unwrap(), &stats);
         let left: u64 = views.iter().flat_map(|view| &view.runs).map(|run| run.stats.rows).sum();

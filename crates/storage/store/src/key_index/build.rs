@@ -43,7 +43,8 @@ impl Engine {
         metas: &mut impl Iterator<Item = Arc<BlockMeta>>,
         mode: CompactionMode,
     ) -> Result<Option<Arc<KeyIndex>>> {
-        let (mut blocks, mut held_bytes) = (Vec::new(), 0);
+        let mut blocks = Vec::new();
+        let mut held_bytes = 0;
         while held_bytes <= self.pending_bytes_max() / 2
             && blocks.len() < NEW_BLOCKS_MAX
             && let Some(meta) = metas.next()
@@ -78,7 +79,8 @@ impl Engine {
         } else {
             (Bytes::new(), self.bucket.get_range(&meta.name, meta.size_bytes, meta.tail_range()).await?)
         };
-        let (meta, mut keys) = (meta.clone(), BlockKeys::new(self.signal, meta.size_bytes));
+        let mut keys = BlockKeys::new(self.signal, meta.size_bytes);
+        let meta = meta.clone();
         let open = move || {
             let block = Block::open(meta, &tail)?;
             let ordinals: Vec<u32> = (0..block.meta().streams).filter(|_| needs_rows).collect();
@@ -87,7 +89,8 @@ impl Engine {
         };
         let (block, pages) = self.work(mode, open).await??;
         for page in pages {
-            let (block, object) = (block.clone(), object.clone());
+            let block = block.clone();
+            let object = object.clone();
             let add = move || {
                 let parts = page.parts.iter().map(|part| slice(&object, part)).collect::<Result<Vec<_>>>()?;
                 let runs = block.scan_page(&page, &parts, &ScanRequest::all(), &ScanStats::default())?;
@@ -147,7 +150,9 @@ impl Engine {
         inputs: &[Arc<KeyIndex>],
         mode: CompactionMode,
     ) -> Result<Arc<KeyIndex>> {
-        let (state, owner, indexes) = (self.catalogue.state(), tenant.clone(), inputs.to_vec());
+        let state = self.catalogue.state();
+        let owner = tenant.clone();
+        let indexes = inputs.to_vec();
         let part_bytes = self.part_bytes();
         let open = move || {
             let manifests: Vec<_> = indexes.iter().map(|index| &index.manifest).collect();
@@ -183,7 +188,9 @@ impl Engine {
         Box::pin(async move {
             let mut remote = merger.parts_to_fetch();
             remote.retain(|part| !local.contains_key(&part.hash));
-            let (mut remote, mut gets, mut puts) = (remote.into_iter(), VecDeque::new(), VecDeque::new());
+            let mut remote = remote.into_iter();
+            let mut gets = VecDeque::new();
+            let mut puts = VecDeque::new();
             let blame = |input: usize, error: Error| {
                 let is_damage = matches!(error.kind(), ErrorKind::Corrupt | ErrorKind::Missing);
                 if let Some(index) = inputs.get(input).filter(|_| is_damage) {
@@ -193,7 +200,8 @@ impl Engine {
             };
             let mut manifest = loop {
                 for part in remote.by_ref().take(PARALLEL_PARTS - gets.len()) {
-                    let (bucket, name) = (self.bucket.clone(), part_name(self.signal, tenant, &part));
+                    let bucket = self.bucket.clone();
+                    let name = part_name(self.signal, tenant, &part);
                     gets.push_back(base::task::spawn_job(
                         "key_part_get",
                         async move { bucket.get(&name).await },
@@ -216,7 +224,8 @@ impl Engine {
                         if puts.len() == PARALLEL_PARTS {
                             finish_oldest(&mut puts).await?;
                         }
-                        let (bucket, name) = (self.bucket.clone(), part_name(self.signal, tenant, &part));
+                        let bucket = self.bucket.clone();
+                        let name = part_name(self.signal, tenant, &part);
                         let put = async move { bucket.put(&name, bytes.into()).await };
                         puts.push_back(base::task::spawn_job("key_part_put", put));
                     }

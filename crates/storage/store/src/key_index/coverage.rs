@@ -39,7 +39,8 @@ fn is_indexed(day: &Day, indexes: &[Arc<KeyIndex>]) -> bool {
 impl Engine {
     /// Stores the coverage of the indexes of `work`, if it has changed or is damaged. The only server of a bucket holds all blocks, and needs none.
     pub(super) async fn write_coverage(&self, work: Workspace<'_>) -> Result<()> {
-        let (Workspace { tenant, indexes, mode }, state) = (work, self.catalogue.state());
+        let Workspace { tenant, indexes, mode } = work;
+        let state = self.catalogue.state();
         let is_needed = !indexes.is_empty() && !self.bucket.is_alone();
         let Some(blocks) = state.blocks_of(tenant).filter(|_| is_needed).cloned() else { return Ok(()) };
         let mut parts = self.catalogue.parts_before(&state).await?;

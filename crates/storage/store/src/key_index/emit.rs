@@ -145,7 +145,8 @@ impl Engine {
         Box::pin(async move {
             let pending = &self.key_indexes.pending;
             let _turn = pending.storing.lock().await;
-            let (state, now_ns) = (self.catalogue.state(), self.clock.now_ns());
+            let state = self.catalogue.state();
+            let now_ns = self.clock.now_ns();
             pending.update(|tenant, name| state.has(tenant, name), now_ns);
             let is_large = |tenant: &Tenant| {
                 !state.is_complete() || state.blocks_of(tenant).is_some_and(|all| all.len() >= BLOCKS_MIN)

@@ -186,8 +186,10 @@ impl Lookup<'_> {
 
     /// Returns the `blocks` in the range that are among the `hits` or in no index.
     async fn choose(&self, blocks: Arc<TenantBlocks>, hits: Hits) -> Result<Vec<Arc<BlockMeta>>> {
-        let (is_short, range) = (blocks.len() <= SHORT_JOB_BLOCKS, self.range);
-        let (slot, full_bytes) = (self.engine.key_indexes.of(self.tenant), self.engine.full_block_bytes());
+        let is_short = blocks.len() <= SHORT_JOB_BLOCKS;
+        let range = self.range;
+        let slot = self.engine.key_indexes.of(self.tenant);
+        let full_bytes = self.engine.full_block_bytes();
         let collect = move || {
             let others = slot.unindexed(&blocks, range, &hits.indexes);
             let full_blocks = others.iter().filter(|block| block.meta.raw_bytes >= full_bytes).count();
@@ -244,8 +246,10 @@ impl Lookup<'_> {
 
     /// Returns `key` and the blocks of `index` that may have it, or that may lack it if it [is absent](Key::is_absent).
     async fn blocks_with(&self, index: &KeyIndex, key: Key) -> Result<(Key, Numbers)> {
-        let (mut found, mut segment_count) = (Vec::new(), 0);
-        let (cache, blocks) = (&self.engine.block_cache, index.manifest.blocks.len());
+        let mut found = Vec::new();
+        let mut segment_count = 0;
+        let cache = &self.engine.block_cache;
+        let blocks = index.manifest.blocks.len();
         for part in index.manifest.parts_of(key.hash) {
             let name = part_name(self.engine.signal, self.tenant, part);
             let directory = cache.key_range(&name, part, part.directory_range(), self.stats).await?;

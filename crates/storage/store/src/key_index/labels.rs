@@ -49,7 +49,8 @@ pub async fn find_label_texts(
     let Ok(Some(summaries)) = tokio::time::timeout(TIMEOUT, summaries).await else {
         return Ok(state.known_blocks_in(tenant, range));
     };
-    let (part, texts) = (part.clone(), texts.clone());
+    let part = part.clone();
+    let texts = texts.clone();
     let find = move || {
         let name = match &*part {
             LabelPart::Names => None,
@@ -62,7 +63,8 @@ pub async fn find_label_texts(
         for (index, bytes) in summaries.iter().flatten() {
             let Ok(summary) = LabelSummary::open(bytes) else { continue };
             let numbers: Vec<_> = left.iter().map(|block| index.number_of_listed(block)).collect();
-            let (wanted, mut texts) = (numbers.iter().flatten().copied().collect(), texts.lock());
+            let wanted = numbers.iter().flatten().copied().collect();
+            let mut texts = texts.lock();
             let others = summary.find(name, &wanted, |text| texts.add(text));
             let mut numbers = numbers.into_iter();
             left.retain(|_| numbers.next().flatten().is_none_or(|number| others.contains(number)));
@@ -124,7 +126,9 @@ impl Engine {
         index: &Arc<KeyIndex>,
         mode: CompactionMode,
     ) -> Result<Vec<bool>> {
-        let (state, tenant, index) = (self.catalogue.state(), tenant.clone(), index.clone());
+        let state = self.catalogue.state();
+        let tenant = tenant.clone();
+        let index = index.clone();
         self.work(mode, move || {
             index.manifest.blocks.iter().map(|block| state.has(&tenant, &block.name.text())).collect()
         })
@@ -162,7 +166,8 @@ impl Engine {
                     Err(error) if matches!(error.kind(), ErrorKind::Corrupt | ErrorKind::Missing) => continue,
                     bytes => bytes?,
                 };
-                let (index, input) = (index.clone(), input.clone());
+                let index = index.clone();
+                let input = input.clone();
                 let add = move || -> Result<_> {
                     let numbers =
                         input.manifest.blocks.iter().map(|block| index.number_of(&block.name.text()));

@@ -53,7 +53,8 @@ impl Engine {
             if mode == CompactionMode::Forced {
                 self.store_keys(mode).await?;
             }
-            let (state, now_ns) = (self.catalogue.state_for_maintenance().await?, self.clock.now_ns());
+            let state = self.catalogue.state_for_maintenance().await?;
+            let now_ns = self.clock.now_ns();
             let large = state.tenants().filter(|tenant| is_large(&state, tenant));
             let mut tenants: BTreeMap<Tenant, Vec<Object>> =
                 large.map(|tenant| (tenant.clone(), Vec::new())).collect();
@@ -85,7 +86,8 @@ impl Engine {
             maintenance.finished = None;
             let busy = self.key_indexes.busy_tenants();
             let is_listed = self.take_inventory(&mut maintenance, &mut tenants, mode).await?;
-            let (mut result, mut is_finished) = (Ok(()), true);
+            let mut result = Ok(());
+            let mut is_finished = true;
             let mut unfinished = tenants.len();
             backlog.set(unfinished as f64);
             for (tenant, objects) in tenants {
@@ -154,7 +156,8 @@ impl Engine {
         mode: CompactionMode,
     ) -> BoxFuture<'a, Result<()>> {
         Box::pin(async move {
-            let (slot, Listing { objects, has_current_manifests }) = (self.key_indexes.of(tenant), listing);
+            let slot = self.key_indexes.of(tenant);
+            let Listing { objects, has_current_manifests } = listing;
             let mut unused = slot.merging.lock().await;
             let set = if has_current_manifests {
                 let manifests = objects.iter().filter(|object| !object.name.ends_with(".keys"));
@@ -262,7 +265,9 @@ impl Engine {
     ) -> Result<()> {
         let new: Vec<_> =
             loaded.iter().flatten().filter(|index| !index.has_known_blocks.load(Relaxed)).cloned().collect();
-        let (state, tenant, indexes) = (self.catalogue.state(), tenant.clone(), new.clone());
+        let state = self.catalogue.state();
+        let tenant = tenant.clone();
+        let indexes = new.clone();
         let lacks_block = move || {
             indexes
                 .iter()
@@ -295,8 +300,12 @@ impl Engine {
         objects: &Arc<[Object]>,
         unused: &mut UnusedObjects,
     ) -> Result<()> {
-        let (signal, tenant, now_ns) = (self.signal, work.tenant.clone(), self.clock.now_ns());
-        let (indexes, objects, mut known) = (work.indexes.clone(), objects.clone(), unused.clone());
+        let signal = self.signal;
+        let tenant = work.tenant.clone();
+        let now_ns = self.clock.now_ns();
+        let indexes = work.indexes.clone();
+        let objects = objects.clone();
+        let mut known = unused.clone();
         let compare =
             move || (compare_objects((signal, &tenant), &indexes, &objects, &mut known, now_ns), known);
         let suspects;
@@ -325,7 +334,8 @@ impl Engine {
     async fn blocks_to_index(&self, work: &Workspace<'_>) -> Result<Vec<Arc<BlockMeta>>> {
         let blocks = self.catalogue.state().blocks_of(work.tenant).cloned();
         let Some(blocks) = blocks.filter(|blocks| blocks.len() >= BLOCKS_MIN) else { return Ok(Vec::new()) };
-        let (slot, indexes) = (self.key_indexes.of(work.tenant), work.indexes.clone());
+        let slot = self.key_indexes.of(work.tenant);
+        let indexes = work.indexes.clone();
         let has_periods = page::is_read_by_key(self.signal);
         let find = move || {
             let unindexed = slot.unindexed(&blocks, TimeRange::ALL, &indexes);
@@ -384,7 +394,8 @@ fn compare_objects(
     unused: &mut UnusedObjects,
     now_ns: i64,
 ) -> Vec<(Arc<KeyIndex>, String, u64)> {
-    let (mut is_used, mut suspects) = (vec![false; objects.len()], Vec::new());
+    let mut is_used = vec![false; objects.len()];
+    let mut suspects = Vec::new();
     let mut size_of_used = |name: &str| {
         unused.remove(name);
         let at = position(objects, name)?;

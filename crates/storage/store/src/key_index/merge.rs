@@ -150,7 +150,9 @@ impl Engine {
 
     /// Counts the blocks of `index` that the catalogue still lists.
     async fn count_live_blocks(&self, tenant: &Tenant, index: &Arc<KeyIndex>) -> Result<usize> {
-        let (state, tenant, index) = (self.catalogue.state(), tenant.clone(), index.clone());
+        let state = self.catalogue.state();
+        let tenant = tenant.clone();
+        let index = index.clone();
         let count = move || {
             index.manifest.blocks.iter().filter(|block| state.has(&tenant, &block.name.text())).count()
         };

@@ -61,14 +61,16 @@ pub fn plan_merge(indexes: &[IndexSize], policy: MergePolicy) -> Vec<usize> {
 /// Length of the longest prefix of `sorted` that is worth merging. `is_smallest` says that no index is
 /// smaller.
 fn group_len(sorted: &[IndexSize], is_smallest: bool, policy: MergePolicy) -> Option<usize> {
-    let (mut blocks, mut memory_bytes) = (0, 0u64);
+    let mut blocks = 0;
+    let mut memory_bytes = 0u64;
     let fits = |(at, index): &(usize, &IndexSize)| {
         blocks += index.blocks;
         memory_bytes = memory_bytes.saturating_add(index.part_bytes);
         blocks <= BLOCKS_MAX && (*at < INPUTS_MIN || memory_bytes <= policy.memory_bytes)
     };
     let count_max = sorted.iter().take(INPUTS_MAX).enumerate().take_while(fits).count();
-    let (mut total, mut best) = (0u64, None);
+    let mut total = 0u64;
+    let mut best = None;
     for (count, largest) in (1..=count_max).zip(sorted) {
         let others = total;
         total = total.saturating_add(largest.bytes);

@@ -111,13 +111,15 @@ impl Planner {
     /// Adds a new series to its group, or records why it is skipped. Ignores the series if no rule changes
     /// it, or if it belongs to another shard.
     fn consider(&mut self, stream: Arc<Stream>) -> Result<()> {
-        let (job, labels) = (self.job.clone(), &stream.labels);
+        let job = self.job.clone();
+        let labels = &stream.labels;
         let Some(target) = job.conditions.rules.target(labels).transpose() else { return Ok(()) };
         let hash = target.as_ref().map_or(stream.fingerprint, |target| fingerprint(target.labels.bytes()));
         if hash % job.shard.1 != job.shard.0 {
             return Ok(());
         }
-        let (series_bytes, groups) = (SERIES_BYTES + labels.bytes().len() as u64, self.plan.targets.len());
+        let series_bytes = SERIES_BYTES + labels.bytes().len() as u64;
+        let groups = self.plan.targets.len();
         let checked = target.and_then(|target| job.conditions.check(labels, &target.labels).map(|()| target));
         match checked.and_then(|target| self.group_of(target)) {
             Ok(group) => self.push(stream, group),
@@ -167,8 +169,8 @@ impl Planner {
             if self.fingerprints.contains(hash)
                 && let Some(Some(position)) = self.known.get(&block.stream(ordinal)?.labels)
             {
-                let (series, runs) =
-                    (&mut self.plan.series[*position], block.run_stats(ordinal, self.job.range));
+                let series = &mut self.plan.series[*position];
+                let runs = block.run_stats(ordinal, self.job.range);
                 let is_in_day = runs.iter().any(|run| self.job.day.range().overlaps(run.min_ns, run.max_ns));
                 for run in block.run_stats(ordinal, self.job.day.search_range()) {
                     series.distant.add(self.job.day, run.min_ns, run.max_ns);

@@ -41,7 +41,9 @@ pub async fn read(engine: &Engine, job: &Job, batch: &[PlannedSeries]) -> Result
     for place in batch.iter().flat_map(|series| &series.places) {
         by_block.entry(place.block).or_default().push(place.ordinal);
     }
-    let (mut rows, range, day) = (RowsBySeries::new(), job.range, job.day);
+    let mut rows = RowsBySeries::new();
+    let range = job.range;
+    let day = job.day;
     let add_run = move |rows: &mut RowsBySeries, labels: Labels, run: &RowColumns| {
         let series = rows.entry(labels).or_default();
         add(&mut series.rows, run, range);
@@ -68,7 +70,9 @@ pub async fn fold_runs<S: Send + 'static>(
     mut state: S,
     add_run: impl Fn(&mut S, Labels, &RowColumns) -> Result<()> + Copy + Send + 'static,
 ) -> Result<S> {
-    let (stats, round_trips, read) = (ScanStats::default(), RoundTrips::default(), block.clone());
+    let stats = ScanStats::default();
+    let round_trips = RoundTrips::default();
+    let read = block.clone();
     let mut cursor = engine.pool.run(move || BlockCursor::new(read, &ordinals, &budget)).await??;
     let mut ranges = cursor.ranges_to_fetch()?;
     while !ranges.is_empty() {

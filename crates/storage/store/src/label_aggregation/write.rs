@@ -74,9 +74,12 @@ struct Writer {
 /// [`base::ErrorKind::Limit`] if the memory of the plan is spent, and errors of the bucket. Nothing has changed then.
 pub async fn write(engine: &Engine, job: &Arc<Job>, mut plan: Plan) -> Result<Output> {
     let mut pending = std::mem::take(&mut plan.series).into_iter().peekable();
-    let (mut writer, mut output) = (Box::new(Writer::new(engine, job, plan)), Output::default());
+    let mut writer = Box::new(Writer::new(engine, job, plan));
+    let mut output = Output::default();
     while pending.peek().is_some() {
-        let (began, mut batch, mut bytes) = (Instant::now(), Vec::new(), 0);
+        let began = Instant::now();
+        let mut batch = Vec::new();
+        let mut bytes = 0;
         while let Some(series) = pending.next_if(|_| bytes < BATCH_BYTES) {
             bytes += series.bytes;
             batch.push(series);
@@ -151,7 +154,8 @@ impl Writer {
     }
 
     fn add(&mut self, series: PlannedSeries, SeriesRows { rows, neighbours }: SeriesRows) -> Result<()> {
-        let (number, day) = (series.group, self.job.day);
+        let number = series.group;
+        let day = self.job.day;
         if let Some(group) = self.group.take_if(|group| group.number != number) {
             self.finish_group(group)?;
         }

@@ -42,7 +42,8 @@ fn a_long_span_does_not_make_the_time_after_it_late() {
     let every_5_s = (0..1440).map(|number| 100 * HOUR_NS + number * 5 * SECOND_NS);
     let mut batches: Vec<_> =
         every_5_s.map(|now_ns| (now_ns, vec![now_ns - 4 * SECOND_NS, now_ns])).collect();
-    let (now_ns, long_ns) = (batches[1439].0, batches[1435].0 - HOUR_NS);
+    let now_ns = batches[1439].0;
+    let long_ns = batches[1435].0 - HOUR_NS;
     batches[1435].1.push(long_ns);
     let runs = runs_since(&noted(&batches), now_ns - MINUTE_NS, TimeRange::ALL);
     let old: Vec<_> = runs.iter().filter(|run| run.min_ns < now_ns - 3 * MINUTE_NS).collect();

@@ -40,7 +40,9 @@ impl BlockIndex {
     /// # Errors
     /// [`base::ErrorKind::Bug`] if rows are missing in `keys`.
     pub fn new(block: &Block, mut keys: BlockKeys) -> Result<Self> {
-        let (meta, labels, mut summary) = (block.meta(), block.index(), SummaryWriter::default());
+        let meta = block.meta();
+        let labels = block.index();
+        let mut summary = SummaryWriter::default();
         if !keys.covers(meta.rows) {
             return Err(Error::bug(format!("the keys of block {} are not of all its rows", meta.name)));
         }
@@ -67,10 +69,13 @@ impl BlockIndex {
         (keys, missing_classes): (Vec<u64>, u8),
         summary: SummaryWriter,
     ) -> Result<Self> {
-        let (name, min_ns, max_ns) = (meta.name.as_str().into(), meta.min_ns, meta.max_ns);
+        let name = meta.name.as_str().into();
+        let min_ns = meta.min_ns;
+        let max_ns = meta.max_ns;
         let blocks = vec![IndexedBlock { name, min_ns, max_ns, missing_classes }];
         let entries = keys.into_iter().map(|key| entry(key, 0)).collect();
-        let (mut merger, mut part) = (KeyMerger::of_entries(blocks, entries, usize::MAX), Bytes::new());
+        let mut merger = KeyMerger::of_entries(blocks, entries, usize::MAX);
+        let mut part = Bytes::new();
         loop {
             match merger.step()? {
                 MergeStep::Part(_, bytes) => part = bytes.into_boxed_slice().into(),

@@ -46,7 +46,8 @@ proptest! {
         queries in prop::collection::vec((0..72i64, 1..72i64, any::<[bool; 4]>(), 0..60i64), 1..12),
     ) {
         let all: Vec<_> = indexed.into_iter().map(|(start, len)| index_of(start..start + len)).collect();
-        let (slot, mut blocks) = (TenantIndexes::default(), TenantBlocks::default());
+        let slot = TenantIndexes::default();
+        let mut blocks = TenantBlocks::default();
         (0..20).for_each(|number| blocks.add(&[&meta(number)], std::iter::empty()));
         for (start, hours, are_given, added) in queries {
             if added < 24 {
@@ -74,7 +75,8 @@ fn a_name_tells_the_times_of_its_index_or_nothing() {
 
 #[test]
 fn large_manifests_leave_the_memory_when_they_are_not_used() {
-    let (slot, small) = (TenantIndexes::default(), index_of(0..3));
+    let slot = TenantIndexes::default();
+    let small = index_of(0..3);
     slot.set_listing(Vec::new(), 0);
     for index in [&small, &index_of(0..KEPT_BLOCKS_MAX as i64 + 1)] {
         slot.replace(&[], Some(index), 0);

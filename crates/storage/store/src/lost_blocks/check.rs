@@ -75,7 +75,8 @@ impl Engine {
 
     /// Drops the lost blocks that have left the catalogue, and tells the bucket which ones remain.
     pub(super) fn forget_unlisted_blocks(&self) {
-        let (state, mut findings) = (self.catalogue.state(), self.lost_blocks.findings.lock());
+        let state = self.catalogue.state();
+        let mut findings = self.lost_blocks.findings.lock();
         findings.lost.retain(|name, (meta, _)| {
             state.has(&meta.tenant, name) || !state.covers(&meta.tenant, range_of(meta))
         });

@@ -115,7 +115,8 @@ async fn read_part(
     let mut next = 0;
     while source.candidates.get(next).is_some_and(|candidate| nearest.is_wanted(candidate.near)) {
         let parts = (0..pool.threads()).map(|part| {
-            let (source, start) = (source.clone(), next + part * runs_per_thread);
+            let source = source.clone();
+            let start = next + part * runs_per_thread;
             pool.run(move || source.read(start..start + runs_per_thread))
         });
         let found = try_join_all(parts).await?;
@@ -138,7 +139,8 @@ async fn read_part(
 
 impl Source {
     fn new(heads: Vec<Arc<Head>>, query: &RecentQuery, stats: Arc<ScanStats>) -> Self {
-        let (order, mut range) = (ReadOrder(query.direction), remaining_range(query));
+        let order = ReadOrder(query.direction);
+        let mut range = remaining_range(query);
         let candidates: Arc<[Candidate]> = candidates(&heads, query, range).into();
         let reads_all = query.signal.has_floats() && query.predicates.is_empty() && query.row_limit.is_none();
         let end = order.keys_in(range).filter(|_| reads_all).and_then(|keys| {
@@ -191,13 +193,15 @@ fn remaining_range(query: &RecentQuery) -> TimeRange {
 
 /// Runs of `heads` that may have matching rows in `range`, nearest first.
 fn candidates(heads: &[Arc<Head>], query: &RecentQuery, range: TimeRange) -> Vec<Candidate> {
-    let (order, mut candidates) = (ReadOrder(query.direction), Vec::new());
+    let order = ReadOrder(query.direction);
+    let mut candidates = Vec::new();
     for (number, head) in heads.iter().enumerate() {
         for stream in head.view(&query.matchers, range) {
             for view in stream.runs {
                 let near = order.key_range(view.stats.min_ns, view.stats.max_ns).near;
                 let near = (!near, stream.stream.fingerprint);
-                let (origin, stream_ref) = ((number, view.run), stream.stream.clone());
+                let origin = (number, view.run);
+                let stream_ref = stream.stream.clone();
                 candidates.push(Candidate { near, origin, id: stream.id, stream: stream_ref, view });
             }
         }
@@ -280,7 +284,8 @@ impl Nearest {
     /// bytes of each row.
     fn end_of(&self, places: &[(Place, u64)]) -> Result<Option<Place>> {
         // `last_time` is set when the limit is reached. Further rows with that time are still included.
-        let (mut bytes, mut last_time) = (0, None);
+        let mut bytes = 0;
+        let mut last_time = None;
         for (rows, (place, row_bytes)) in places.iter().enumerate() {
             if last_time.is_some_and(|last_time| last_time != place.0) {
                 return Ok(Some(*place));

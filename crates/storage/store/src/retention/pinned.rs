@@ -57,7 +57,8 @@ impl Engine {
     ) -> Result<()> {
         let scope = self.retention_scope(mode);
         let mut blocks = self.own_blocks(scope).await?;
-        let (state, mut rules_by_tenant) = (self.catalogue.state(), self.retention_rules());
+        let state = self.catalogue.state();
+        let mut rules_by_tenant = self.retention_rules();
         self.trimmed_blocks.lock().retain(|name, (tenant, _)| state.has(tenant, name));
         let whole: HashSet<String> =
             self.expired_blocks(now_ns, scope).await?.whole.iter().map(|meta| meta.name.clone()).collect();
@@ -70,8 +71,8 @@ impl Engine {
             )
         };
         blocks.retain(|meta| expired_rows(meta).is_some());
-        let (mut round, mut pins) =
-            (self.round("pinned_retention", scope, blocks), PinReader::new(self, now_ns));
+        let mut round = self.round("pinned_retention", scope, blocks);
+        let mut pins = PinReader::new(self, now_ns);
         while let Some(meta) = round.next() {
             let pinned = pins.overlapping(&meta).await.filter(|pinned| !pinned.is_empty());
             let Some((expired, pinned)) = expired_rows(&meta).zip(pinned) else { continue };
@@ -154,7 +155,8 @@ impl Engine {
             return Ok(None);
         }
         let block = self.block_cache.get(meta, &ScanStats::default(), &RoundTrips::default()).await?;
-        let (deletion, budget) = (pinned.exempt_from(expired.clone()), self.compaction_memory.clone());
+        let deletion = pinned.exempt_from(expired.clone());
+        let budget = self.compaction_memory.clone();
         let open = move || -> Result<_> {
             let (with_expired, kept) = choose_streams(&block, &expired, &pinned)?;
             Ok((
@@ -206,7 +208,8 @@ fn choose_streams(
     expired: &RowRetention,
     pinned: &PinnedRows,
 ) -> Result<(Vec<u32>, Vec<u32>)> {
-    let (mut with_expired, mut kept) = (Vec::new(), BTreeSet::new());
+    let mut with_expired = Vec::new();
+    let mut kept = BTreeSet::new();
     for selection in &pinned.0 {
         kept.extend(block.matching_streams(&selection.matchers, selection.range)?);
     }

@@ -90,8 +90,8 @@ pub fn preview_retention<'a>(
     Box::pin(async move {
         let catalogue = Catalogue::new(bucket.clone(), signal, String::new(), bucket.clock().clone());
         catalogue.open().await?;
-        let (state, mut rules_by_tenant) =
-            (catalogue.state(), RulesByTenant::new(limits, signal, parse_selector));
+        let state = catalogue.state();
+        let mut rules_by_tenant = RulesByTenant::new(limits, signal, parse_selector);
         let mut blocks = HashMap::new();
         for tenant in state.tenants() {
             let rules = rules_by_tenant.get(tenant);
@@ -100,8 +100,10 @@ pub fn preview_retention<'a>(
                 None => PinnedRows::default(),
             };
             for meta in state.blocks(tenant, TimeRange::ALL) {
-                let (rules, pinned) = (rules.clone(), pinned.overlapping(meta.min_ns, meta.max_ns));
-                let (removed, kept) = (Tally::NONE, Tally::of(&meta));
+                let rules = rules.clone();
+                let pinned = pinned.overlapping(meta.min_ns, meta.max_ns);
+                let removed = Tally::NONE;
+                let kept = Tally::of(&meta);
                 let block = BlockPreview {
                     meta,
                     rules,
@@ -251,7 +253,9 @@ impl BlockPreview {
 
     /// The block that the kept rows would make, with an estimate of its size.
     fn remaining(&self) -> Option<Arc<BlockMeta>> {
-        let (Tally(kept), Tally(removed), meta) = (self.kept, self.removed, &self.meta);
+        let Tally(kept) = self.kept;
+        let Tally(removed) = self.removed;
+        let meta = &self.meta;
         if removed.rows == 0 {
             return Some(meta.clone());
         }
@@ -265,7 +269,8 @@ impl BlockPreview {
 
     /// Divides the rows of the stored block into the removed and the kept ones.
     async fn apply(&mut self, bucket: &Bucket) -> Result<()> {
-        let (meta, now_ns) = (self.meta.clone(), self.now_ns);
+        let meta = self.meta.clone();
+        let now_ns = self.now_ns;
         if self.kept_from_ns == i64::MAX && self.pinned.is_empty() {
             (self.removed, self.kept) = (Tally::of(&meta), Tally::NONE);
             return Ok(());
@@ -311,7 +316,9 @@ impl BlockPreview {
     /// Returns the deletions that apply to single rows: the cut at `kept_from_ns`, the trimming around pins,
     /// and the retention rules for rows. None of them removes pinned rows.
     fn row_deletions(&self) -> Vec<Arc<dyn Deletion>> {
-        let (meta, rules, now_ns) = (&*self.meta, self.rules.as_ref(), self.now_ns);
+        let meta = &*self.meta;
+        let rules = self.rules.as_ref();
+        let now_ns = self.now_ns;
         let cut = (self.kept_from_ns > i64::MIN).then(|| RowRetention::before(meta, self.kept_from_ns));
         let trimmed = expired_beside_pins(meta, rules, false, now_ns).filter(|_| self.is_trimmed);
         let is_due = |rows: &RowRetention| {

@@ -41,8 +41,8 @@ impl Engine {
     ) -> BoxFuture<'_, Result<RetentionStats>> {
         Box::pin(async move {
             let mut schedule = self.retention_schedule.lock().await;
-            let (mut blocks, mut rules_by_tenant) =
-                (self.own_blocks(mode.scope()).await?, self.retention_rules());
+            let mut blocks = self.own_blocks(mode.scope()).await?;
+            let mut rules_by_tenant = self.retention_rules();
             let mut before = std::mem::take(&mut *schedule);
             blocks.retain(|meta| {
                 let Some(rules) = rules_by_tenant.get(&meta.tenant) else { return false };
@@ -59,7 +59,8 @@ impl Engine {
                 schedule.extend(later);
                 is_due
             });
-            let (mut done, mut pins) = (RetentionStats::default(), PinReader::new(self, now_ns));
+            let mut done = RetentionStats::default();
+            let mut pins = PinReader::new(self, now_ns);
             let mut round = self.round("stream_retention", mode.scope(), blocks);
             while let Some(meta) = round.next() {
                 let Some(rules) = rules_by_tenant.get(&meta.tenant) else { continue };
@@ -92,14 +93,15 @@ impl Engine {
     /// [`base::ErrorKind::Unavailable`]. Blocks that were already rewritten stay so.
     pub fn drop_expired_rows(&self, now_ns: i64, mode: CompactionMode) -> BoxFuture<'_, Result<usize>> {
         Box::pin(async move {
-            let (mut blocks, mut rules_by_tenant) =
-                (self.own_blocks(mode.scope()).await?, self.retention_rules());
+            let mut blocks = self.own_blocks(mode.scope()).await?;
+            let mut rules_by_tenant = self.retention_rules();
             let mut expired_rows = |meta: &BlockMeta| {
                 let expired = RowRetention::new(&rules_by_tenant.get(&meta.tenant)?, meta, now_ns);
                 Some((expired.due_hash(meta)?, expired))
             };
             blocks.retain(|meta| expired_rows(meta).is_some());
-            let (mut rewritten, mut pins) = (0, PinReader::new(self, now_ns));
+            let mut rewritten = 0;
+            let mut pins = PinReader::new(self, now_ns);
             let mut round = self.round("row_retention", mode.scope(), blocks);
             while let Some(meta) = round.next() {
                 let Some((due_hash, expired)) = expired_rows(&meta) else { continue };
@@ -128,11 +130,13 @@ impl Engine {
             return Ok(now_ns);
         }
         let block = self.block_cache.get(meta, &ScanStats::default(), &RoundTrips::default()).await?;
-        let (opened, applied) = (block.clone(), rules.clone());
+        let opened = block.clone();
+        let applied = rules.clone();
         let (kept, rows) = match self.pool.run(move || applied.apply(&opened, now_ns)).await?? {
             BlockRetention::Unchanged { until_ns } => return Ok(until_ns),
             BlockRetention::Expired => {
-                let (tenant, name) = (meta.tenant.clone(), meta.name.clone());
+                let tenant = meta.tenant.clone();
+                let name = meta.name.clone();
                 self.remove_blocks(vec![Tombstone { tenant, name, at_ns: self.clock.confirmed_ns() }])
                     .await?;
                 tracing::info!(tenant = %meta.tenant, block = meta.name, "removed a block whose streams have all expired");
@@ -163,7 +167,8 @@ impl Engine {
     ) -> Result<bool, MergeError> {
         // Held during compaction as well, so that only one store at a time needs the memory for it.
         let _turn = self.unmergeable_blocks.lock().await;
-        let (streams, budget) = (kept.len(), self.compaction_memory.clone());
+        let streams = kept.len();
+        let budget = self.compaction_memory.clone();
         let input = self.pool.run(move || BlockCursor::new(block, &kept, &budget)).await??;
         let output = self.write_remaining(vec![input], expired, mode).await?;
         let rows: u64 = output.metas.iter().map(|meta| meta.rows).sum();

@@ -31,7 +31,8 @@ impl<'l> RulesByTenant<'l> {
             return rules.clone();
         }
         let signal = self.signal;
-        let (default, streams) = (limits.retention(signal), limits.stream_retention(signal));
+        let default = limits.retention(signal);
+        let streams = limits.stream_retention(signal);
         let rules = match RetentionRules::new(default, &streams, |text| (self.parse_selector)(signal, text)) {
             Ok(rules) => Some(Arc::new(rules)),
             Err(error) => {

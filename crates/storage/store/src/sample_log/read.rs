@@ -44,7 +44,10 @@ impl SeriesLogReader {
         let tenant = Tenant::new(std::str::from_utf8(varint::take_bytes(input)?).ok()?).ok()?;
         let signal = self.signal;
         let new_batch = || BatchBuilder::new(tenant.clone(), signal, received_ns);
-        let (mut batch, mut last_ns, mut last_number, mut missing) = (new_batch(), 0, 0i64, 0);
+        let mut batch = new_batch();
+        let mut last_ns = 0;
+        let mut last_number = 0i64;
+        let mut missing = 0;
         while !input.is_empty() {
             let head = varint::take(input)?;
             last_number = last_number.checked_add(unzigzag(head >> SERIES_FLAG_BITS))?;

@@ -52,7 +52,8 @@ fn golden_bytes() {
 
 #[test]
 fn references_hold_in_their_segment_only() {
-    let (mut series, mut reader) = (LoggedSeries::default(), SeriesLogReader::new(Signal::Sample));
+    let mut series = LoggedSeries::default();
+    let mut reader = SeriesLogReader::new(Signal::Sample);
     let samples = batch("t", &[("a", SECOND_NS, 1.0)]);
     for segment in [1, 1, 1, 2, 2] {
         let payloads = write(&mut series, &samples, segment);
@@ -77,7 +78,8 @@ fn labels_of_a_record_that_is_not_written_yet_are_not_referred_to() {
     let mut series = LoggedSeries::default();
     write(&mut series, &batch("t", &[]), 1);
     let samples = batch("t", &[("a", SECOND_NS, 1.0)]);
-    let (first, second) = (series.encode(&samples), series.encode(&samples));
+    let first = series.encode(&samples);
+    let second = series.encode(&samples);
     let mut reader = SeriesLogReader::new(Signal::Sample);
     assert_eq!(reader.decode(1, &second.payload).unwrap().row_count(), 1);
     assert!(series.add_written(second, 1) && series.add_written(first, 1));
@@ -105,7 +107,9 @@ proptest! {
             1..8,
         ),
     ) {
-        let (mut series, mut reader, mut segment) = (LoggedSeries::default(), SeriesLogReader::new(Signal::Sample), 1);
+        let mut series = LoggedSeries::default();
+        let mut reader = SeriesLogReader::new(Signal::Sample);
+        let mut segment = 1;
         for (step, streams) in batches {
             segment += step / 3;
             let mut builder = BatchBuilder::new(Tenant::single(), Signal::Sample, 7);

@@ -54,8 +54,11 @@ impl LoggedSeries {
         varint::put(&mut out, self.segment);
         out.extend_from_slice(&batch.received_ns().to_le_bytes());
         varint::put_bytes(&mut out, batch.tenant().as_str().as_bytes());
-        let (mut new, mut has_references, mut last_ns) = (Vec::new(), false, 0);
-        let (mut last_number, mut next_position) = (0, 0);
+        let mut new = Vec::new();
+        let mut has_references = false;
+        let mut last_ns = 0;
+        let mut last_number = 0;
+        let mut next_position = 0;
         for stream in batch.streams() {
             let count = if stream.row_count == 1 { 0 } else { HAS_COUNT };
             let (number, flags, labels) = match self.find(&stream, next_position) {
@@ -98,7 +101,8 @@ impl LoggedSeries {
     /// the position `likely` is tried first.
     #[inline]
     fn find(&mut self, stream: &BatchStream<'_>, likely: u32) -> Result<(u32, u32), NumberedSeries> {
-        let (fingerprint, label_check) = (stream.fingerprint(), stream.label_check());
+        let fingerprint = stream.fingerprint();
+        let label_check = stream.label_check();
         let new = NumberedSeries { fingerprint, label_check, number: self.next_number };
         if let Some(position) = self.position(&new, likely)
             && let Some(known) = self.series.get(position as usize)

@@ -22,7 +22,8 @@ pub async fn estimate(engine: &Arc<Engine>, selection: Selection) -> Result<Esti
     let Some(plan) = ReadPlan::new(&selection, &engine.pool) else { return Ok(Estimate::default()) };
     let mut streams: HashSet<u64, foldhash::fast::RandomState> = HashSet::default();
     let mut estimate = Estimate { uses_filters: plan.request.can_use_filters(), ..Estimate::default() };
-    let (query, range) = (Arc::new(selection.stream_query()), selection.range);
+    let query = Arc::new(selection.stream_query());
+    let range = selection.range;
     let (recent, _lease) = super::recent_streams(engine, &query, &Deletions::default()).await?;
     for (stream, runs) in recent {
         streams.insert(stream.fingerprint);

@@ -45,7 +45,8 @@ impl PreparedDeletion {
         for (matchers, request) in prefilters {
             let ordinals = block.matching_streams(matchers, TimeRange::ALL)?;
             if !ordinals.is_empty() {
-                let (deletion, request) = (self.deletion.clone(), request.clone());
+                let deletion = self.deletion.clone();
+                let request = request.clone();
                 probes.push(Probe { id: self.id, deletion, ordinals, request });
             }
         }
@@ -97,7 +98,8 @@ impl PageDeletions {
         if pages.is_empty() {
             return (known, Ok(()));
         }
-        let (opened, verdicts) = (block.clone(), known.verdicts.clone());
+        let opened = block.clone();
+        let verdicts = known.verdicts.clone();
         let searches = async {
             let searches = engine.pool.run(move || self.plan(&opened, &verdicts, &pages)).await??;
             let searches = apply_templates(engine, block, searches, costs).await?;
@@ -107,7 +109,8 @@ impl PageDeletions {
             Ok(searches) => searches,
             Err(error) => return (known, Err(error)),
         };
-        let (mut found, mut result) = (Vec::new(), Ok(()));
+        let mut found = Vec::new();
+        let mut result = Ok(());
         for search in searches {
             match search.finish(engine, block, costs).await {
                 Ok(search) => found.push((search.page, search.into_verdict(block, &known.ids))),
@@ -126,7 +129,8 @@ impl PageDeletions {
     fn plan(&self, block: &Block, verdicts: &[PageVerdict], pages: &[u32]) -> Result<Vec<PageSearch>> {
         let begin = |page: &u32| {
             let earlier = verdicts.get(*page as usize).filter(|verdict| verdict.hides_only_for(&self.ids));
-            let (earlier, runs) = (earlier.cloned().unwrap_or_default(), block.planned_runs_of(*page));
+            let earlier = earlier.cloned().unwrap_or_default();
+            let runs = block.planned_runs_of(*page);
             PageSearch { page: *page, earlier, runs, changed: None, probes: Vec::new() }
         };
         let mut searches: Vec<PageSearch> = pages.iter().map(begin).collect();
@@ -181,7 +185,8 @@ impl PageSearch {
 
     /// Hides the runs that the deletion of `probe` removes as a whole, and keeps the probe if it concerns others.
     fn add(&mut self, block: &Block, probe: &Arc<Probe>) -> Result<()> {
-        let (mut whole, mut needs_rows) = (Vec::new(), false);
+        let mut whole = Vec::new();
+        let mut needs_rows = false;
         for run in self.runs.iter().filter(|run| probe.concerns(run)) {
             let deletion = &probe.deletion;
             if deletion.removes_streams()
@@ -226,7 +231,8 @@ impl PageSearch {
             return Ok(self);
         }
         let runs = self.runs.iter().filter(|run| self.probes.iter().any(|probe| probe.concerns(run)));
-        let (plan, cache) = (block.plan_runs(self.page, runs.copied().collect()), engine.block_cache.clone());
+        let plan = block.plan_runs(self.page, runs.copied().collect());
+        let cache = engine.block_cache.clone();
         let cached = cache.cached_page(block, self.page);
         let missing = block.missing_ranges(&plan, &cached.page);
         let fetched = if missing.is_empty() {
@@ -238,7 +244,8 @@ impl PageSearch {
         let block = block.clone();
         let search = move || -> Result<Self> {
             // These rows are not read for the query's result, so they count against none of its limits.
-            let (all, uncounted) = (ScanRequest::all(), ScanStats::default());
+            let all = ScanRequest::all();
+            let uncounted = ScanStats::default();
             let fetched = (missing.as_slice(), fetched.as_slice());
             let runs = block.scan_cached_page(&plan, &cached.page, fetched, true, &all, &uncounted);
             let runs = runs.inspect_err(|_| cache.remove_page(&block, plan.page))?;
@@ -252,12 +259,14 @@ impl PageSearch {
     /// Hides the rows that the deletions remove. `runs` has all rows of each run of `plan`.
     fn search_rows(&mut self, block: &Block, plan: &PagePlan, runs: Vec<RowColumns>) -> Result<()> {
         if !runs.iter().map(|rows| rows.len() as u64).eq(plan.runs.iter().map(|run| run.rows)) {
-            let (name, page) = (block.name(), plan.page);
+            let name = block.name();
+            let page = plan.page;
             return Err(Error::corrupt(format!(
                 "block {name}: page {page} has other rows than the table of runs"
             )));
         }
-        let (probes, uncounted) = (std::mem::take(&mut self.probes), ScanStats::default());
+        let probes = std::mem::take(&mut self.probes);
+        let uncounted = ScanStats::default();
         for (run, rows) in plan.runs.iter().zip(runs) {
             let stream = block.stream(run.ordinal)?;
             for probe in probes.iter().filter(|probe| probe.concerns(run)) {

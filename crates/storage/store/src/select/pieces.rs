@@ -55,7 +55,9 @@ fn divide_hours(range: TimeRange, bytes_by_hour: &BTreeMap<i64, u64>, piece_byte
     if bytes_by_hour.values().sum::<u64>() <= piece_bytes {
         return vec![range];
     }
-    let (mut pieces, mut start_ns, mut last_part) = (Vec::new(), range.start_ns, None);
+    let mut pieces = Vec::new();
+    let mut start_ns = range.start_ns;
+    let mut last_part = None;
     let hours = hours_per_piece(bytes_by_hour, piece_bytes);
     for hour in bytes_by_hour.keys() {
         let part = hour.div_euclid(hours);
@@ -77,7 +79,8 @@ fn hours_per_piece(bytes_by_hour: &BTreeMap<i64, u64>, piece_bytes: u64) -> i64 
     else {
         return 1;
     };
-    let (all_hours, all_bytes) = (last.abs_diff(*first) + 1, bytes_by_hour.values().sum::<u64>().max(1));
+    let all_hours = last.abs_diff(*first) + 1;
+    let all_bytes = bytes_by_hour.values().sum::<u64>().max(1);
     let hours = u128::from(piece_bytes) * u128::from(all_hours) / u128::from(all_bytes);
     1 << hours.clamp(1, 1 << 20).ilog2()
 }
@@ -174,7 +177,8 @@ async fn count(
         return Ok((counted, lease));
     }
     let (sender, mut receiver) = mpsc::channel(1);
-    let (mut runs, stats) = (Vec::new(), Arc::<ScanStats>::default());
+    let mut runs = Vec::new();
+    let stats = Arc::<ScanStats>::default();
     let collect = async {
         while let Some(more) = receiver.recv().await {
             let more: Vec<Run> = more?;

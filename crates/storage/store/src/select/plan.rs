@@ -140,7 +140,8 @@ pub async fn plan_block(
         None => {}
     }
     let candidates = {
-        let (block, plan) = (block.clone(), plan.clone());
+        let block = block.clone();
+        let plan = plan.clone();
         move || find_candidates(block, &plan, other_sources)
     };
     let (ordinals, scan, unread) = match engine.pool.run(candidates).await?? {
@@ -170,7 +171,9 @@ async fn hidden_in_counts(
     if (0..block.page_count() as u32).all(|page| known.knows(page)) {
         return Ok(known);
     }
-    let (opened, matchers, request) = (block.clone(), plan.matchers.clone(), plan.request.clone());
+    let opened = block.clone();
+    let matchers = plan.matchers.clone();
+    let request = plan.request.clone();
     let unknown = move || -> Result<(Vec<u32>, u64)> {
         let mut pages = opened.plan(&opened.matching_streams(&matchers, request.range)?, &request).pages;
         pages.retain(|page| !known.knows(page.page));
@@ -198,7 +201,8 @@ fn find_candidates(
     }
     let mut scan = block.plan(&ordinals, &plan.request);
     let unread = block.count_pages(&mut scan, &plan.request, &plan.hidden)?;
-    let (meta, stats) = (block.meta(), &plan.stats);
+    let meta = block.meta();
+    let stats = &plan.stats;
     stats.blocks.fetch_add(u64::from(!scan.pages.is_empty()), Relaxed);
     // Note in the statistics that the query has met downsampled data. This applies even if no page is read,
     // because the range may lie between two runs of a series, within a segment.

@@ -120,7 +120,8 @@ impl Prefetches {
     /// Waits for `range`, which shares the buffer of its response. `None` unless a request has fetched it.
     pub async fn get(&self, range: &Range<u64>) -> Option<Bytes> {
         let request = self.0.iter().find(|request| request.contains(range))?;
-        let (bytes, start) = (request.response.clone().await?, request.range.start);
+        let bytes = request.response.clone().await?;
+        let start = request.range.start;
         bytes
             .get((range.start - start) as usize..(range.end - start) as usize)
             .map(|part| bytes.slice_ref(part))

@@ -28,7 +28,8 @@ impl ReadOrder {
 
     /// Keys of the timestamps from `min_ns` to `max_ns`, both included.
     pub fn key_range(self, min_ns: i64, max_ns: i64) -> KeyRange {
-        let (a, b) = (self.key(min_ns), self.key(max_ns));
+        let a = self.key(min_ns);
+        let b = self.key(max_ns);
         KeyRange { near: a.max(b), far: a.min(b) }
     }
 
@@ -40,7 +41,8 @@ impl ReadOrder {
 
     /// Times of `keys`, which must lie within the keys of a time range.
     pub fn times_of(self, keys: KeyRange) -> TimeRange {
-        let (a, b) = (self.key(keys.near), self.key(keys.far));
+        let a = self.key(keys.near);
+        let b = self.key(keys.far);
         TimeRange::new(a.min(b), a.max(b).saturating_add(1))
     }
 

@@ -257,7 +257,8 @@ impl RunMerger {
     /// selection does not tell apart from it. No other rows of these streams may overlap them.
     pub fn counted_group(&self, stream: u32, rows: ReducedRows) -> Option<OverlapGroup> {
         let stream = self.streams.get(stream as usize)?.stream.clone();
-        let (held_bytes, rows) = (rows.held_bytes(), RunRows::Reduced(rows));
+        let held_bytes = rows.held_bytes();
+        let rows = RunRows::Reduced(rows);
         let runs =
             vec![SourceRun { origin: RunOrigin { source: 0, run: 0, has_hashes: false }, page: 0, rows }];
         Some(OverlapGroup { stream, runs, held_bytes, new_streams: 0 })
@@ -273,12 +274,14 @@ impl RunMerger {
     /// Returns the first and last time within `own` at which runs from another origin may also have spans for
     /// `stream`.
     pub fn shared_times(&self, stream: u32, origin: RunOrigin, own: KeyRange) -> Option<(i64, i64)> {
-        let (state, RunOrigin { source, run: number, .. }) = (self.streams.get(stream as usize)?, origin);
+        let state = self.streams.get(stream as usize)?;
+        let RunOrigin { source, run: number, .. } = origin;
         let sources = state.source_keys.iter().filter(|(other, _)| *other != source).map(|(_, keys)| *keys);
         let runs = state.head_runs.iter().filter(|(other, run, _)| *other == source && *run != number);
         let others = sources.chain(runs.map(|(.., keys)| *keys));
         let shared = others.filter_map(|keys| keys.intersection(own)).reduce(KeyRange::union)?;
-        let (one, other) = (self.order.key(shared.near), self.order.key(shared.far));
+        let one = self.order.key(shared.near);
+        let other = self.order.key(shared.far);
         Some((one.min(other), one.max(other)))
     }
 
@@ -291,14 +294,16 @@ impl RunMerger {
     /// Group with a run that is returned as it is.
     pub fn unmerged_group(&mut self, stream: u32, run: SourceRun) -> Option<OverlapGroup> {
         let state = self.streams.get_mut(stream as usize)?;
-        let (held_bytes, new_streams) = (run.rows.held_bytes(), state.mark_returned(&mut self.returned));
+        let held_bytes = run.rows.held_bytes();
+        let new_streams = state.mark_returned(&mut self.returned);
         Some(OverlapGroup { stream: state.stream.clone(), runs: vec![run], held_bytes, new_streams })
     }
 
     /// Notes that rows of `streams` are returned. Gives the number of streams for which this is the first
     /// time.
     pub fn mark_returned(&mut self, streams: impl Iterator<Item = u32>) -> u32 {
-        let (states, returned) = (&mut self.streams, &mut self.returned);
+        let states = &mut self.streams;
+        let returned = &mut self.returned;
         streams
             .map(|stream| states.get_mut(stream as usize).map_or(0, |state| state.mark_returned(returned)))
             .sum()
@@ -326,17 +331,20 @@ impl RunMerger {
         if state.runs.is_empty() {
             return 0;
         }
-        let (order, nearest_pending) = (self.order, state.pending.nearest());
+        let order = self.order;
+        let nearest_pending = state.pending.nearest();
         if let [run] = state.runs.as_slice()
             && is_complete(order, run, nearest_pending)
         {
             let held_bytes = run.rows.held_bytes();
             let new_streams = state.mark_returned(&mut self.returned);
-            let (stream, runs) = (state.stream.clone(), std::mem::take(&mut state.runs));
+            let stream = state.stream.clone();
+            let runs = std::mem::take(&mut state.runs);
             groups.push(OverlapGroup { stream, runs, held_bytes, new_streams });
             return 0;
         }
-        let (mut complete, mut grown_bytes) = (Vec::new(), 0);
+        let mut complete = Vec::new();
+        let mut grown_bytes = 0;
         for run in std::mem::take(&mut state.runs) {
             let before_bytes = run.rows.held_bytes();
             let (done, rest) = split_complete(order, run, nearest_pending);

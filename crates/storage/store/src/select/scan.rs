@@ -240,7 +240,8 @@ impl Scan {
         if let Some(views) = head.quick_view(&self.plan.matchers, self.plan.request.range) {
             return self.add_head_tasks(head, views, source);
         }
-        let (viewed, plan) = (head.clone(), self.plan.clone());
+        let viewed = head.clone();
+        let plan = self.plan.clone();
         let view = move || {
             let views = viewed.view(&plan.matchers, plan.request.range);
             let is_rare = viewed.content() == HeadContent::Rows
@@ -274,7 +275,8 @@ impl Scan {
         let mut filtered = Vec::with_capacity(parts);
         while !views.is_empty() {
             let mut part = views.split_off(views.len().saturating_sub(streams));
-            let (head, plan) = (head.clone(), self.plan.clone());
+            let head = head.clone();
+            let plan = self.plan.clone();
             filtered.push(self.engine.pool.run(move || {
                 if let Some(required) = plan.request.required_bytes() {
                     head.prefilter(&mut part, plan.request.range, &required, &plan.stats);
@@ -359,11 +361,13 @@ impl Scan {
         lease: Option<WindowLease>,
     ) {
         self.opening.insert(source, near);
-        let (engine, plan) = (self.engine.clone(), self.plan.clone());
+        let engine = self.engine.clone();
+        let plan = self.plan.clone();
         let deletions = self.deletions.get(&source).and_then(|deletions| deletions.by_position.clone());
         let deletions = deletions.map(|deletions| (deletions, self.selection.budget.clone()));
         self.jobs.spawn_job("scan_plan", async move {
-            let (completeness, _lease) = (plan.completeness.clone(), lease);
+            let completeness = plan.completeness.clone();
+            let _lease = lease;
             match plan::plan_block(&engine, &meta, plan, other_sources, deletions).await {
                 Ok(block) => Ok(JobOutput::BlockPlanned { source, block }),
                 Err(error) => engine
@@ -399,7 +403,8 @@ impl Scan {
             self.opening.remove(&source);
             return Ok(());
         }
-        let (engine, plan) = (self.engine.clone(), self.plan.clone());
+        let engine = self.engine.clone();
+        let plan = self.plan.clone();
         let budget = self.selection.budget.clone();
         self.jobs.spawn_job("scan_plan", async move {
             let mut distinct = Vec::new();
@@ -505,7 +510,8 @@ impl Scan {
         let number = self.next_number;
         self.next_number += 1;
         self.running.insert(number, task.keys.near);
-        let (expected, share) = (task.expected.clone(), self.tasks.note_start(&task, &prefetches));
+        let expected = task.expected.clone();
+        let share = self.tasks.note_start(&task, &prefetches);
         let deletions = self.deletions.get(&task.source);
         let by_content = deletions.filter(|deletions| !deletions.by_content.is_empty()).map(|deletions| {
             let streams = expected.iter().map(|(stream, _)| (*stream, self.merger.labels(*stream)));

@@ -87,7 +87,8 @@ impl StreamTable {
     }
 
     fn add_up_by_period(&mut self) {
-        let (range, period_ns) = (self.range, PERIODS_NS[self.periods - 1]);
+        let range = self.range;
+        let period_ns = PERIODS_NS[self.periods - 1];
         self.streams.iter_mut().for_each(|stats| add_up(&mut stats.runs, range, period_ns));
         self.run_count = self.streams.iter().map(|stats| stats.runs.len() as u64).sum();
         let held_bytes: u64 = self.streams.iter().map(StreamStats::held_bytes).sum();

@@ -146,7 +146,8 @@ impl ScanTask {
         order: ReadOrder,
         overlaps_other_source: impl Fn(u32, KeyRange) -> bool,
     ) -> (Self, Vec<Self>) {
-        let (task_keys, source) = (self.keys, self.source);
+        let task_keys = self.keys;
+        let source = self.source;
         let mut read_tasks = Vec::new();
         if let TaskInput::CountedPages(block, pages) = &mut self.input {
             for (page, expected) in std::mem::take(pages) {
@@ -226,8 +227,10 @@ impl ScanTask {
         if pages.iter().all(|page| hidden.knows(page.page)) {
             return self.start(engine, request, &ReadPlan { hidden, ..plan.clone() }, prefetches);
         }
-        let (open, pages): (_, Vec<u32>) = (open.clone(), pages.iter().map(|page| page.page).collect());
-        let (engine, plan) = (engine.clone(), plan.clone());
+        let open = open.clone();
+        let pages: Vec<u32> = pages.iter().map(|page| page.page).collect();
+        let engine = engine.clone();
+        let plan = plan.clone();
         let output = async move {
             let costs = (&*plan.stats, &open.round_trips);
             let (hidden, searched) = deletions.search(&engine, &open.block, pages, costs).await;
@@ -416,7 +419,8 @@ impl CachedPagesScan {
         };
         let pages = pages.into_iter().map(pending).collect();
         let lost_blocks = engine.lost_blocks.clone();
-        let (stats, completeness) = (plan.stats.clone(), plan.completeness.clone());
+        let stats = plan.stats.clone();
+        let completeness = plan.completeness.clone();
         Self {
             source,
             open,
@@ -454,7 +458,8 @@ impl CachedPagesScan {
 
     /// Returns the missing ranges of all pages. Fetches the ranges that were not prefetched.
     async fn fetch_missing(&self) -> Result<Vec<Bytes>> {
-        let (mut found, mut rest) = (Vec::new(), Vec::new());
+        let mut found = Vec::new();
+        let mut rest = Vec::new();
         for range in self.pages.iter().flat_map(|page| &page.missing) {
             let bytes = self.prefetches.get(range).await;
             rest.extend(bytes.is_none().then(|| range.clone()));
@@ -491,7 +496,8 @@ impl CachedPagesScan {
     /// Scans one page with its fetched `parts`, and updates the cache. If it needs another section, it is
     /// queued again.
     fn scan_page(&mut self, mut page: PendingPage, parts: &[Bytes]) -> Result<()> {
-        let (block, number) = (&self.open.block, page.plan.page);
+        let block = &self.open.block;
+        let number = page.plan.page;
         page.is_miss |= !parts.is_empty();
         let is_long_scan = self.stats.fetched_bytes.load(Relaxed) > FIRST_READ_CACHED_BYTES;
         let is_kept = !(page.bypasses_cache || is_long_scan && page.cached.is_new());
@@ -619,7 +625,8 @@ fn scan_head_runs(
     let mut output = TaskOutput::default();
     // Rows of other nodes were searched and counted there.
     let is_own = head.content() == HeadContent::Rows;
-    let (all_rows, uncounted) = (request.for_rows_of_others(), ScanStats::default());
+    let all_rows = request.for_rows_of_others();
+    let uncounted = ScanStats::default();
     let (request, counted) = if is_own { (request, stats) } else { (&all_rows, &uncounted) };
     let has_hashes = head.content() == HeadContent::MatchingHashes;
     let returns_floats = request.returns_floats();

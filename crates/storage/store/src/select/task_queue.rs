@@ -185,8 +185,10 @@ impl TaskQueue {
         let start = |(source, (open, ranges)): (u32, (Arc<OpenBlock>, Vec<Range<u64>>))| {
             let started = ranges.into_iter().filter_map(|range| {
                 let lease = self.memory.lease(range.end - range.start)?;
-                let (cache, open, stats, ranges) =
-                    (self.cache.clone(), open.clone(), self.stats.clone(), [range.clone()]);
+                let cache = self.cache.clone();
+                let open = open.clone();
+                let stats = self.stats.clone();
+                let ranges = [range.clone()];
                 let fetch = async move {
                     cache.fetch_ranges(open.block.meta(), &ranges, &stats, &open.round_trips).await
                 };

@@ -51,7 +51,8 @@ fn part_of(
     merger: &mut RunMerger,
     order: ReadOrder,
 ) -> Option<ScanTask> {
-    let (mut part_pages, mut expected) = (Vec::new(), Vec::new());
+    let mut part_pages = Vec::new();
+    let mut expected = Vec::new();
     for page in pages {
         let mut runs = Vec::new();
         for run in &page.runs {
@@ -75,11 +76,13 @@ fn part_of(
 /// stretches 0 to 9 and 20 to 29 are too short.
 fn divide(whole: KeyRange, mut shared: Vec<KeyRange>) -> Vec<KeyRange> {
     // A wider type has room for the keys next to the ends of `whole`.
-    let (start, end) = (i128::from(whole.far), i128::from(whole.near) + 1);
+    let start = i128::from(whole.far);
+    let end = i128::from(whole.near) + 1;
     let is_long = |from: i128, to: i128| (to - from) * i128::from(FREE_ONE_IN) >= end - start;
     shared.sort_unstable_by_key(|keys| keys.far);
     let shared = shared.iter().map(|keys| (i128::from(keys.far), i128::from(keys.near) + 1));
-    let (mut cuts, mut free_from) = (vec![start], start);
+    let mut cuts = vec![start];
+    let mut free_from = start;
     for (from, to) in shared.chain([(end, end)]) {
         if is_long(free_from, from) {
             cuts.extend([free_from, from]);

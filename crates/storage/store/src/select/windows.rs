@@ -117,7 +117,8 @@ async fn run_with_peers(
     let mut content =
         if counts_only(&selection) { HeadContent::MatchingHashes } else { HeadContent::MatchingRows };
     let mut peer_heads: Vec<PeerHead> = Vec::new();
-    let (mut rest, mut end) = (selection.range, ScanEnd::default());
+    let mut rest = selection.range;
+    let mut end = ScanEnd::default();
     // `has_all_rows` says that the other nodes send complete rows without a row limit.
     let mut has_all_rows = content == HeadContent::MatchingRows && selection.row_limit.is_none();
     loop {
@@ -181,7 +182,8 @@ fn split(range: TimeRange, end_ns: i64, direction: Direction) -> (TimeRange, Tim
         Direction::Forward => end_ns,
     };
     let border = border.clamp(start, end.max(start));
-    let (older, newer) = (TimeRange::new(start, border), TimeRange::new(border, end));
+    let older = TimeRange::new(start, border);
+    let newer = TimeRange::new(border, end);
     match direction {
         Direction::Backward => (newer, older),
         Direction::Forward => (older, newer),

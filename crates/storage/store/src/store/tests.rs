@@ -76,7 +76,9 @@ impl TestSetup {
 
     /// Resources for the stores of this test.
     fn shared(&self) -> SharedResources {
-        let (bucket, limits, clock) = (self.bucket.clone(), self.limits.clone(), self.clock.clone());
+        let bucket = self.bucket.clone();
+        let limits = self.limits.clone();
+        let clock = self.clock.clone();
         let config = Arc::new(self.config.clone());
         SharedResources::new(config, bucket, limits, clock, Registry::default(), POOL.clone())
             .with_selector_parser(row_selector::parse_row_selector)
@@ -184,7 +186,8 @@ async fn expired_rows(
     pins: Option<&dyn model::ReadPins>,
     now_ns: i64,
 ) -> u64 {
-    let (settings, parse) = ((&setup.config, &setup.limits), row_selector::parse_row_selector);
+    let settings = (&setup.config, &setup.limits);
+    let parse = row_selector::parse_row_selector;
     let found = crate::expired_rows(&setup.bucket, signal, settings, parse, pins, now_ns).await.unwrap();
     found.iter().map(|expired| expired.rows).sum()
 }

@@ -55,9 +55,12 @@ fn erasure(tenant: &Tenant, word: &'static str, created_ns: i64) -> Erasure {
 
 #[test]
 fn a_reading_misses_the_requests_that_its_node_learned_later() {
-    let (owner, other) = (Tenant::single(), Tenant::new("other").unwrap());
-    let (ruler, alertmanager) = (KnownErasures::default(), KnownErasures::default());
-    let (first, second) = (erasure(&owner, "a", 10), erasure(&owner, "b", 20));
+    let owner = Tenant::single();
+    let other = Tenant::new("other").unwrap();
+    let ruler = KnownErasures::default();
+    let alertmanager = KnownErasures::default();
+    let first = erasure(&owner, "a", 10);
+    let second = erasure(&owner, "b", 20);
     assert!(ruler.learn(&second, 21) && !ruler.learn(&second, 22));
     let reading = ruler.begin_reading(&owner, Vec::new(), 30);
     alertmanager.learn(&second, 40);
@@ -69,8 +72,8 @@ fn a_reading_misses_the_requests_that_its_node_learned_later() {
     let outdated = ruler.learned_since(&owner, &reading).outdate(&reading);
     assert!(alertmanager.missed_by(&owner, &outdated).covers_text(&Labels::default(), "a"));
 
-    let (own, federated) =
-        (ruler.begin_reading(&owner, Vec::new(), 50), ruler.begin_reading(&owner, vec![other.clone()], 50));
+    let own = ruler.begin_reading(&owner, Vec::new(), 50);
+    let federated = ruler.begin_reading(&owner, vec![other.clone()], 50);
     alertmanager.learn(&erasure(&other, "c", 60), 60);
     assert!(alertmanager.missed_by(&owner, &own).is_empty());
     assert!(alertmanager.missed_by(&owner, &federated).covers_text(&Labels::default(), "c"));
@@ -78,7 +81,8 @@ fn a_reading_misses_the_requests_that_its_node_learned_later() {
 
 #[test]
 fn deleted_values_go_in_every_form_and_the_texts_of_the_rule_stay() {
-    let (tenant, known) = (Tenant::single(), KnownErasures::default());
+    let tenant = Tenant::single();
+    let known = KnownErasures::default();
     known.learn(&erasure(&tenant, "ada@", 10), 10);
     known.learn(&erasure(&tenant, "error", 10), 10);
     let reading = Reading { plain_labels: vec!["severity".to_owned()], ..Reading::default() };

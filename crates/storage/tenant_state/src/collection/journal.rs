@@ -30,7 +30,10 @@ impl JournalEntry {
         let mut entry = Self { snapshot_version: Some(version), frame: None, records: Vec::new() };
         if version == NO_VERSION {
             let mut text = || take_text(&mut rest).map(Into::into);
-            let (open, separator, close, empty) = (text()?, text()?, text()?, text()?);
+            let open = text()?;
+            let separator = text()?;
+            let close = text()?;
+            let empty = text()?;
             // The next field may name an order of the records, on which no reader relies.
             take(&mut rest)?;
             entry.frame = Some(Frame { open, separator, close, empty });

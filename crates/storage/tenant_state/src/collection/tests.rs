@@ -72,7 +72,9 @@ async fn newest_format(documents: &Documents) -> Format {
 async fn writers_that_fall_behind_lose_nothing() {
     let documents = documents();
     let mut owners = [(); 3].map(|()| Owner::new(&documents));
-    let (mut random, mut expected, mut writer) = (StdRng::seed_from_u64(1), Vec::new(), 0);
+    let mut random = StdRng::seed_from_u64(1);
+    let mut expected = Vec::new();
+    let mut writer = 0;
     let mut journal_versions = 0;
     for step in 0..1500 {
         // Long turns let the others miss whole journals.

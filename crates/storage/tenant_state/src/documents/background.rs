@@ -101,7 +101,8 @@ pub fn keep_documents(bucket: &Bucket) -> BoxFuture<'static, ()> {
         if let Err(error) = copy.remove_temporary_files(LONG_PAUSE).await {
             tracing::warn!(%error, "temporary files stay in the local copy of the bucket");
         }
-        let (mut started, mut parts) = (BTreeSet::new(), FuturesUnordered::<BoxFuture<'_, ()>>::new());
+        let mut started = BTreeSet::new();
+        let mut parts = FuturesUnordered::<BoxFuture<'_, ()>>::new();
         parts.push(Box::pin(keep_announcing(&bucket)));
         loop {
             for kind in Parts::of(&bucket).kinds() {
@@ -179,7 +180,8 @@ impl Documents {
     /// because the bucket is a local directory. Pauses grow with the number of pages in the listing, except
     /// for a known loss.
     async fn is_due(&self, copy: &DocumentCopy<'_>, last: &Round, mark: &Option<ChangeMark>) -> bool {
-        let (elapsed, is_free) = (last.ended.elapsed(), self.bucket.local_directory().is_some());
+        let elapsed = last.ended.elapsed();
+        let is_free = self.bucket.local_directory().is_some();
         let has_changed = mark.is_none() || *mark != last.mark;
         let is_announced =
             self.usage != DocumentUsage::Unannounced && mark.is_some() && !self.bucket.is_alone();
@@ -230,7 +232,8 @@ impl Documents {
         let kept = copy.list("").await?;
         let listed = self.bucket.unless_away(self.bucket.list("")).await?;
         *objects = listed.len();
-        let (stored, none) = (by_document(&listed), Listing::default());
+        let stored = by_document(&listed);
+        let none = Listing::default();
         drop(listed);
         // Returns a document's name and newest version in the bucket, if that version differs from the
         // copy's, or if the bucket lacks an object that the copy has.

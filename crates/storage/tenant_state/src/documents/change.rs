@@ -98,7 +98,8 @@ impl Documents {
         let mut writer = Writer { writers, name, lock: None };
         let lock = writer.lock.insert(writers.0.lock().entry(name.to_owned()).or_default().clone());
         let _turn = lock.lock().await;
-        let (began, mut backoff) = (Instant::now(), Backoff::new(PAUSE_MIN, PAUSE_MAX));
+        let began = Instant::now();
+        let mut backoff = Backoff::new(PAUSE_MIN, PAUSE_MAX);
         let mut is_repeated = false;
         loop {
             if let Some(result) = attempt(Turn { documents: self, name, is_repeated }).await? {

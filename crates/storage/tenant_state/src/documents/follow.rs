@@ -24,7 +24,9 @@ impl Documents {
     /// Runs `refresh` now, and whenever any process has changed one of these documents. Never returns.
     pub fn follow<'a>(&'a self, refresh: Refresh<'a>) -> BoxFuture<'a, ()> {
         Box::pin(async move {
-            let (mut cursor, mut known, mut failed_at) = (ChangeCursor::default(), None, None::<Instant>);
+            let mut cursor = ChangeCursor::default();
+            let mut known = None;
+            let mut failed_at = None::<Instant>;
             loop {
                 let began_ns = self.now_ns();
                 let is_retry = failed_at.is_some_and(|at| at.elapsed() >= RETRY_PAUSE);

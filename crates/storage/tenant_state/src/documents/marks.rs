@@ -31,7 +31,8 @@ impl Documents {
         id: u128,
     ) -> BoxFuture<'a, Result<(Vec<String>, String)>> {
         Box::pin(async move {
-            let (before, mark) = (self.marks(folder).await?, format!("{folder}/mark-{id:032x}"));
+            let before = self.marks(folder).await?;
+            let mark = format!("{folder}/mark-{id:032x}");
             self.bucket.put(&mark, Bytes::new()).await?;
             for old in &before {
                 self.bucket.delete(old).await?;

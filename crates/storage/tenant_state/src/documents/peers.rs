@@ -144,7 +144,8 @@ impl Documents {
         let discards = self.part.discards.load(Ordering::Relaxed);
         let folder = self.kind.folder().unwrap_or_default().to_owned();
         let request = Request { folder, versions: newest_versions(copy.list("").await?) };
-        let (mut is_complete, mut outcome) = (false, Ok(()));
+        let mut is_complete = false;
+        let mut outcome = Ok(());
         for answer in peers.ask(encode(&request)?).await {
             let kept = self.keep_answer(copy, &answer).await;
             is_complete |= matches!(kept, Ok(true));

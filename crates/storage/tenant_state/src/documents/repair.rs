@@ -37,7 +37,8 @@ impl Documents {
             return Ok(());
         }
         // A listing during writes can miss versions that were being replaced.
-        let (newest, stored) = (sources.newest(), Listing::of(&self.bucket, name).await?);
+        let newest = sources.newest();
+        let stored = Listing::of(&self.bucket, name).await?;
         sources.stored.repairs_ns.clone_from(&stored.repairs_ns);
         if stored.newest() > newest {
             return Ok(());

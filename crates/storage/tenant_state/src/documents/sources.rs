@@ -70,7 +70,8 @@ impl<'a> Sources<'a> {
 
     /// Reads the object of `version`.
     pub async fn get(&self, version: u64) -> Result<(Format, Bytes)> {
-        let (stored, kept) = (self.stored.sizes.get(&version), self.kept.sizes.get(&version));
+        let stored = self.stored.sizes.get(&version);
+        let kept = self.kept.sizes.get(&version);
         match &self.copy {
             // The bucket lacks this version, or was not listed, so only the local copy can have it.
             Some(copy) if stored.is_none() && (kept.is_some() || self.stored.sizes.is_empty()) => {

@@ -5,7 +5,8 @@ use parking_lot::Mutex;
 
 /// Holders with a cache for each of `kinds`, and the kinds whose caches were cleared.
 fn caches(kinds: &[StateKind]) -> (Holders, Arc<Mutex<Vec<StateKind>>>) {
-    let (mut holders, cleared) = (Holders::default(), Arc::new(Mutex::new(Vec::new())));
+    let mut holders = Holders::default();
+    let cleared = Arc::new(Mutex::new(Vec::new()));
     for &kind in kinds {
         let cleared = cleared.clone();
         holders.add_cache(kind, move |_| cleared.lock().push(kind));

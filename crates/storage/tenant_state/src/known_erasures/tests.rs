@@ -31,7 +31,8 @@ fn readings_and_requests_keep_their_order_whatever_the_clock_does() {
 
 #[test]
 fn an_outdated_reading_says_so_and_misses_its_requests_on_every_node() {
-    let (tenant, known) = (Tenant::single(), KnownErasures::default());
+    let tenant = Tenant::single();
+    let known = KnownErasures::default();
     for created_ns in [9, 10, 20] {
         known.learn(&erasure(&[], created_ns), 30);
     }
@@ -57,7 +58,8 @@ fn the_memory_of_a_reading_counts_each_name_and_its_text() {
 #[test]
 fn only_new_requests_that_hide_rows_are_learned_and_they_are_remembered_for_30_days() {
     for (later_ns, remembered) in [(30 * DAY_NS - 1, vec![1, 2]), (30 * DAY_NS, vec![2])] {
-        let (known, first) = (KnownErasures::default(), erasure(&[], 1));
+        let known = KnownErasures::default();
+        let first = erasure(&[], 1);
         assert!(!known.learn(&Erasure { stage: ErasureStage::Due, ..first.clone() }, DAY_NS));
         assert!(known.learn(&first, DAY_NS) && !known.learn(&first, DAY_NS));
         assert!(known.learn(&erasure(&[], 2), DAY_NS + later_ns));

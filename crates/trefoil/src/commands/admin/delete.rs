@@ -64,7 +64,8 @@ async fn delete_data(client: &Client, options: &DeleteDataOptions) -> Result<()>
     let time = |flag, text: &Option<String>| {
         text.as_deref().map(|text| parse_time(flag, text).map(rfc3339)).transpose()
     };
-    let (start, end) = (time("--from", &options.from)?, time("--to", &options.to)?);
+    let start = time("--from", &options.from)?;
+    let end = time("--to", &options.to)?;
     let mut form = form(&options.selections);
     form.extend(
         [("start", &start), ("end", &end)]
@@ -130,8 +131,8 @@ async fn remove_tenant(client: &Client, name: &str, approval: ApprovalOptions) -
     }
     let path = path_with(TENANTS_PATH, &[name], &[])?;
     let response = while_waiting("removing", call(client, Method::DELETE, &path, None)).await?;
-    let (id, documents) =
-        (text_of(&response["request_id"]), response["emptied_documents"].as_u64().unwrap_or(0));
+    let id = text_of(&response["request_id"]);
+    let documents = response["emptied_documents"].as_u64().unwrap_or(0);
     println!(
         "removed the tenant {name} with {}; the delete request {} removes its data",
         count_text(documents, "document"),
@@ -163,7 +164,8 @@ async fn list(client: &Client) -> Result<()> {
 }
 
 async fn wait(client: &Client, id: &str) -> Result<()> {
-    let (path, mut bar) = (path_with(PATH, &[], &[("request_id", id)])?, None);
+    let path = path_with(PATH, &[], &[("request_id", id)])?;
+    let mut bar = None;
     loop {
         let response = call(client, Method::GET, &path, None).await?;
         let parts = items(&response);

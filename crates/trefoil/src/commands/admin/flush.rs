@@ -47,8 +47,8 @@ fn candidates(connection: &ConnectionOptions, config: &Config) -> Result<Vec<Con
     }
     let certificate = ServerCertificate::read(&config.server.http_tls_config).ok();
     let fingerprint = certificate.and_then(|certificate| certificate.fingerprint_if_self_signed());
-    let (url, ca_cert) =
-        (server::local_url(config), connection.ca_cert.clone().or(fingerprint.map(Into::into)));
+    let url = server::local_url(config);
+    let ca_cert = connection.ca_cert.clone().or(fingerprint.map(Into::into));
     let of_profile = profile::default_url()?.filter(|other| *other != url).map(|_| connection.clone());
     Ok([ConnectionOptions { addr: Some(url), ca_cert, ..connection.clone() }]
         .into_iter()
@@ -57,7 +57,8 @@ fn candidates(connection: &ConnectionOptions, config: &Config) -> Result<Vec<Con
 }
 
 async fn flush_at(connection: &ConnectionOptions, installation: &str) -> Result<()> {
-    let (client, path) = (Client::new(connection)?, path_with(PATH, &[], &[("installation", installation)])?);
+    let client = Client::new(connection)?;
+    let path = path_with(PATH, &[], &[("installation", installation)])?;
     let response = while_waiting("flushing", client.send(Method::POST, &path, None)).await?;
     if accepted(response, PATH).context(client.shown_url())?.trim() != "flushed" {
         bail!(

@@ -39,7 +39,8 @@ pub async fn run(command: IngestRulesCommand, connection: &ConnectionOptions) ->
 }
 
 async fn list(client: &Client) -> Result<()> {
-    let (list, mut rows) = (call(client, Method::GET, PATH, None).await?, Vec::new());
+    let list = call(client, Method::GET, PATH, None).await?;
+    let mut rows = Vec::new();
     for (key, origin) in [("file_rules", "configuration"), ("rules", "stored")] {
         for rule in items(&list[key]) {
             let [name, signal, action, selector] =
@@ -67,10 +68,12 @@ fn read_rules(path: &Path) -> Result<Vec<Value>> {
 }
 
 async fn apply(client: &Client, options: &ApplyIngestRulesOptions) -> Result<()> {
-    let (new, approval) = (read_rules(&options.file)?, options.approval);
+    let new = read_rules(&options.file)?;
+    let approval = options.approval;
     let start =
         rfc3339(Clock::System.now_ns().saturating_sub(parse_duration("--since", &options.since)?.ns()));
-    let (preview_path, mut colliding) = (path_with(PREVIEW_PATH, &[], &[("start", &start)])?, Vec::new());
+    let preview_path = path_with(PREVIEW_PATH, &[], &[("start", &start)])?;
+    let mut colliding = Vec::new();
     for (at, rule) in new.iter().enumerate() {
         let name = text_of(&rule["name"]);
         if new[..at].iter().any(|earlier| earlier["name"] == rule["name"]) {
@@ -128,7 +131,8 @@ fn merge(stored: &[Value], new: &[Value]) -> Vec<Value> {
 
 fn preview_lines(name: &str, preview: &Value) -> Vec<String> {
     let number = |value: &Value| value.as_u64().unwrap_or(0);
-    let (before, saved) = (&preview["before"], &preview["saved"]);
+    let before = &preview["before"];
+    let saved = &preview["saved"];
     let mut lines = vec![format!(
         "{name}: would have dropped {} and changed {} of {} entries, and saved {} of {}{}",
         grouped(number(&saved["rows"])),
@@ -139,7 +143,8 @@ fn preview_lines(name: &str, preview: &Value) -> Vec<String> {
         if preview["sampled"] == true { " (estimated from a sample)" } else { "" }
     )];
     for example in items(&preview["examples"]).iter().take(EXAMPLES_MAX) {
-        let (before, after) = (&example["before"], &example["after"]);
+        let before = &example["before"];
+        let after = &example["after"];
         let part = ["text", "labels", "metadata"]
             .into_iter()
             .find(|part| before[part] != after[part])

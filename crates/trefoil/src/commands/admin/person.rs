@@ -24,7 +24,8 @@ pub struct Person {
 
 /// The words of a name such as `user.id`, `user_id` or `userId`, in lower case.
 fn words(field: &str) -> Vec<String> {
-    let (mut spaced, mut follows_lower_case) = (String::new(), false);
+    let mut spaced = String::new();
+    let mut follows_lower_case = false;
     for c in field.chars() {
         if follows_lower_case && c.is_ascii_uppercase() {
             spaced.push(' ');
@@ -80,13 +81,15 @@ impl Person {
     /// Matches a field with the value in a text, such as `user=7` or `"userId": "7"`, also within a JSON string.
     fn text_pattern(&self) -> String {
         let names = BTreeSet::from_iter(self.fields.iter().map(|field| words(field).join("[._-]?")));
-        let (names, value) = (Vec::from_iter(names).join("|"), quote_meta(&self.value));
+        let names = Vec::from_iter(names).join("|");
+        let value = quote_meta(&self.value);
         format!(r#"\b(?i:{names})\\?["']?\s*[=:]\s*(?:\\?"{value}\\?"|'{value}'|{value}{VALUE_END})"#)
     }
 
     /// The selections of a delete request.
     pub fn selections(&self) -> SelectionOptions {
-        let (value, attributes) = (literal(&self.value), self.attributes());
+        let value = literal(&self.value);
+        let attributes = self.attributes();
         let labels = BTreeSet::from_iter(attributes.iter().map(|name| name.replace(['.', '-'], "_")));
         let mut logs = vec![format!("{ALL_LOGS} |~ {}", literal(&self.text_pattern()))];
         for label in &labels {

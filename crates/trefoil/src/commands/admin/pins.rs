@@ -67,7 +67,8 @@ async fn list(client: &Client) -> Result<()> {
 }
 
 async fn add(client: &Client, options: &AddPinOptions) -> Result<()> {
-    let (now_ns, SelectionOptions { logs, metrics, traces }) = (Clock::System.now_ns(), &options.selections);
+    let now_ns = Clock::System.now_ns();
+    let SelectionOptions { logs, metrics, traces } = &options.selections;
     let (start_ns, end_ns) = options.time_range.resolve(now_ns)?;
     let lifetime = options.expires.as_deref().map(|text| parse_duration("--expires", text)).transpose()?;
     let body = json!({

@@ -96,7 +96,8 @@ pub async fn run(options: AgentRunOptions) -> Result<()> {
     if !server.disable {
         match agent::server::bind(&server).await {
             Ok(listener) => {
-                let (agent, reload) = (agent.clone(), reload.clone());
+                let agent = agent.clone();
+                let reload = reload.clone();
                 let stopped = async { drop(server_stopped.await) };
                 base::task::spawn("agent_http", async move {
                     agent::server::serve(listener, &server, agent, reload, stopped).await;
@@ -173,7 +174,8 @@ fn record_dialect(source: &ConfigSource, outbox: &Path) {
         return;
     };
     let Ok(dialect) = Collector::at(file, source.expand_env) else { return };
-    let (dialect, record) = (dialect.unwrap_or(Collector::Agent), outbox.join("dialect"));
+    let dialect = dialect.unwrap_or(Collector::Agent);
+    let record = outbox.join("dialect");
     tracing::info!(file = %file.display(), %dialect, "configuration loaded");
     let name = match dialect {
         Collector::Agent => "agent",
@@ -220,7 +222,8 @@ async fn reload_on_request(
     mut requests: mpsc::Receiver<()>,
     mut hangup: Option<Signal>,
 ) {
-    let (mut modified, mut last_error) = (modified(options), None);
+    let mut modified = modified(options);
+    let mut last_error = None;
     loop {
         let asked = async {
             match &mut hangup {

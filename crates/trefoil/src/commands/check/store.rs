@@ -8,7 +8,8 @@ use config::Config;
 
 /// Prints what the storage of `config` can do. Fails unless a server with `config` can use it.
 pub async fn check(config: &Config) -> Result<()> {
-    let (needed, trial) = (Writers::of(config)?, Trial::run(config).await?);
+    let needed = Writers::of(config)?;
+    let trial = Trial::run(config).await?;
     println!("Tested {}:\n", trial.address);
     for (ability, failure) in &trial.abilities {
         match failure {

@@ -78,8 +78,9 @@ fn check_values(options: &CheckOptions, chart: Chart, file: &Value) -> Result<()
         let option = |name, value: &Option<String>| {
             value.as_ref().map(|value| format!(" --{name} {value}")).unwrap_or_default()
         };
-        let (file, from, part) =
-            (options.file.display(), option("from", &options.from), option("part", &options.part));
+        let file = options.file.display();
+        let from = option("from", &options.from);
+        let part = option("part", &options.part);
         println!("Write them to a file with:\ntrefoil check {file}{from}{part} --translate > trefoil.yaml");
     }
     if translated.lacks_bucket() {

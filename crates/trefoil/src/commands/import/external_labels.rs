@@ -27,7 +27,8 @@ pub async fn check(client: &Client, sources: &[Source], added: &Labels) -> Resul
     // The newest block has the series that are most likely still live, and unlike a WAL it need not be read to its end.
     let newest = sources.iter().rfind(|source| source.kind == SourceKind::Block).or(sources.last());
     let Some(source) = newest.cloned() else { return Ok(()) };
-    let (added, mut missing) = (added.clone(), None::<Pairs>);
+    let added = added.clone();
+    let mut missing = None::<Pairs>;
     for probe in base::task::run_blocking(move || probes(&source, &added)).await {
         // A push-only token cannot query, and the import reports any other failure itself.
         let Ok(live) = live_series(client, &probe).await else { return Ok(()) };
@@ -54,7 +55,8 @@ pub async fn check(client: &Client, sources: &[Source], added: &Labels) -> Resul
 
 /// Returns the labels of the first series of each of the first few metrics in `source`, with `added` applied.
 fn probes(source: &Source, added: &Labels) -> Vec<Labels> {
-    let (mut by_metric, mut parts) = (BTreeMap::new(), 0);
+    let mut by_metric = BTreeMap::new();
+    let mut parts = 0;
     // The import itself reports a damaged source.
     let _ = source.read(0, &mut |part, _| {
         let name = part.labels.get("__name__").unwrap_or_default().to_owned();

@@ -36,7 +36,8 @@ pub async fn run(args: &ImportOptions, location: &str) -> Result<()> {
         Some(_) => Nouns { object: "chunk", row: "log line" },
         None => Nouns { object: "block", row: "span" },
     };
-    let (client, options) = (Arc::new(Client::new(&args.connection)?), options(args, location)?);
+    let client = Arc::new(Client::new(&args.connection)?);
+    let options = options(args, location)?;
     let progress = Arc::new(Progress::new(Box::new(warn)));
     let display = show(progress.clone(), None, nouns, args.quiet);
     let import = Import::plan(options, client, progress.clone()).await;
@@ -59,7 +60,9 @@ pub async fn run(args: &ImportOptions, location: &str) -> Result<()> {
     if args.plan {
         return Ok(());
     }
-    let (planned_problems, started, stopped) = (problems.count, Instant::now(), progress.clone());
+    let planned_problems = problems.count;
+    let started = Instant::now();
+    let stopped = progress.clone();
     base::task::spawn_job("import_stop", async move {
         stop_signal().await;
         stopped.stop();
@@ -211,10 +214,12 @@ fn print_plan(import: &Import, nouns: Nouns) {
         println!("There is nothing to import.");
     } else {
         let time = duration_text((import.seconds().ceil() * 1e9) as i64);
-        let (bytes, requests) = (bytes_text(pending.bytes), count_text(plan.requests, "request"));
+        let bytes = bytes_text(pending.bytes);
+        let requests = count_text(plan.requests, "request");
         println!("The import reads about {bytes} uncompressed in {requests}, and takes roughly {time}.");
     }
-    let (done, expired) = (plan.total(|tenant| tenant.done), plan.total(|tenant| tenant.expired));
+    let done = plan.total(|tenant| tenant.done);
+    let expired = plan.total(|tenant| tenant.expired);
     if done.objects > 0 {
         println!("Imported by earlier runs: {}. --again imports them once more.", amount(done));
     }
@@ -227,8 +232,10 @@ fn print_plan(import: &Import, nouns: Nouns) {
 }
 
 fn print_summary(totals: &Totals, nouns: Nouns, time: Duration) {
-    let (rows, objects) = (count_text(totals.rows, nouns.row), count_text(totals.objects, nouns.object));
-    let (bytes, time) = (bytes_text(totals.bytes), duration_text(time.as_nanos() as i64));
+    let rows = count_text(totals.rows, nouns.row);
+    let objects = count_text(totals.objects, nouns.object);
+    let bytes = bytes_text(totals.bytes);
+    let time = duration_text(time.as_nanos() as i64);
     eprintln!("{}", Colors::stderr().success(&format!("{rows} ({bytes}) of {objects} imported in {time}")));
     for (count, reason) in [
         (totals.duplicate_rows, "that replicas repeat"),

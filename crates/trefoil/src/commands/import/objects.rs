@@ -58,7 +58,8 @@ pub async fn warn_of_those_left_out(args: &ImportOptions) {
 
 /// Imports the objects that belong to the sources of `args`.
 pub async fn import(args: &ImportOptions) -> Result<()> {
-    let (all, mut failures) = (read(args).await?, 0);
+    let all = read(args).await?;
+    let mut failures = 0;
     let is_empty = all.iter().all(|objects| objects.names().is_empty() && objects.problems.is_empty());
     if is_empty && (args.mimir.is_some() || args.rules == "only") {
         bail!(

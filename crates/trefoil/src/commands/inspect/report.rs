@@ -114,7 +114,8 @@ impl Report<'_> {
         for stream in inspection.streams.iter().take(self.options.streams) {
             let bar = ratio_bar(stream.bytes, largest, BAR_WIDTH);
             let bar = self.colors.success(&format!("{bar:<BAR_WIDTH$}"));
-            let (rows, bytes) = (grouped(stream.rows), bytes_text(stream.bytes));
+            let rows = grouped(stream.rows);
+            let bytes = bytes_text(stream.bytes);
             let labels = self.colors.stream(&truncated(&stream.labels.to_string(), LABELS_WIDTH_MAX));
             self.line(&format!("  {bytes:>9} {rows:>10} rows  {bar} {labels}"));
         }

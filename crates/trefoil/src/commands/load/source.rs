@@ -131,8 +131,10 @@ impl FileSource {
         let name = text.name.clone();
         let mut reader = EntryReader::new(text, &self.settings.times, is_live, survey)?;
         let labels = with_filename(&self.settings.labels, &name);
-        let (mut chunk, mut entry) = (Chunk::new(labels.clone()), Entry::default());
-        let (mut result, mut has_lines) = (Ok(()), false);
+        let mut chunk = Chunk::new(labels.clone());
+        let mut entry = Entry::default();
+        let mut result = Ok(());
+        let mut has_lines = false;
         // A pipe ignores the flag here, because its reader ends by itself once the pending input has been read.
         while is_live || !self.stop.is_set() {
             match reader.next(&mut entry) {
@@ -177,7 +179,8 @@ impl FileSource {
     /// Reads lines that `trefoil query -o jsonl` has printed.
     fn read_exported(&mut self, mut text: LogText<'_>) -> Result<()> {
         let mut streams: HashMap<Labels, Chunk> = HashMap::new();
-        let (mut bytes, mut number) = (0, 0u64);
+        let mut bytes = 0;
+        let mut number = 0u64;
         let added = self.settings.has_labels.then(|| self.settings.labels.clone());
         while let Some(line) = text.lines.next_line()? {
             number += 1;

@@ -18,7 +18,8 @@ pub fn print(options: &LoadOptions, read: &ReadSummary, sent: &UploadSummary, ti
     if !options.quiet {
         let seconds = time.as_secs_f64();
         let speed = bytes_text((sent.bytes as f64 / seconds.max(0.001)) as u64);
-        let (lines, files) = (count_text(sent.lines, "line"), count_text(read.texts as u64, "file"));
+        let lines = count_text(sent.lines, "line");
+        let files = count_text(read.texts as u64, "file");
         eprintln!("{}", colors.success(&format!("{lines} from {files} in {seconds:.1}s ({speed}/s)")));
         print_range(options, read);
         print_notes(read);
@@ -37,7 +38,8 @@ pub fn print(options: &LoadOptions, read: &ReadSummary, sent: &UploadSummary, ti
 /// Prints the time range and a query and a link for it.
 fn print_range(options: &LoadOptions, read: &ReadSummary) {
     let Some((first_ns, last_ns)) = read.range_ns else { return };
-    let (first, last) = (time_text(first_ns), time_text(last_ns));
+    let first = time_text(first_ns);
+    let last = time_text(last_ns);
     // The end of a range is exclusive.
     let end = time_text(last_ns.saturating_add(SECOND_NS));
     eprintln!("from {first} to {last}");

@@ -23,7 +23,8 @@ fn steps_longer_than_a_request_are_requested_singly() {
 fn no_part_of_a_traceql_range_is_empty() {
     for step_ns in [6 * MINUTE_NS, 7 * MINUTE_NS, DAY_NS, 7 * DAY_NS] {
         for length_ns in [0, MINUTE_NS, DAY_NS, DAY_NS + MINUTE_NS, 30 * DAY_NS] {
-            let (start_ns, end_ns) = (100 * DAY_NS + MINUTE_NS, 100 * DAY_NS + MINUTE_NS + length_ns);
+            let start_ns = 100 * DAY_NS + MINUTE_NS;
+            let end_ns = 100 * DAY_NS + MINUTE_NS + length_ns;
             let parts = parts(Language::Traceql, (start_ns, end_ns), step_ns);
             assert!(parts.iter().all(|(start, end)| start < end), "{parts:?}");
             assert!(parts[0].0 <= start_ns && parts.last().unwrap().1 == end_ns, "{parts:?}");

@@ -22,7 +22,8 @@ fn root_gives_what_it_has_restored_to_the_owner_and_follows_no_link() {
     std::os::unix::fs::chown(directory.path(), Some(4321), Some(4321)).unwrap();
     std::fs::write(path("other"), "").unwrap();
     for tenant in ["data/bucket/first", "data/bucket/second"] {
-        let (handover, block) = (Handover::prepare(&path("data/bucket")).unwrap(), format!("{tenant}/block"));
+        let handover = Handover::prepare(&path("data/bucket")).unwrap();
+        let block = format!("{tenant}/block");
         std::fs::create_dir_all(path(tenant)).unwrap();
         std::fs::write(path(&block), "").unwrap();
         std::os::unix::fs::symlink(path("other"), path(tenant).join("link")).unwrap();

@@ -76,7 +76,9 @@ impl Backfill<'_> {
             existing.extend(series.iter().flat_map(|series| series.points.iter().map(|(ts_ns, _)| *ts_ns)));
         }
         let mut progress = ProgressBar::new(&self.rule.definition.record, times.len() as u64, false);
-        let (mut written, mut done, mut last) = (0, 0, LastStep::default());
+        let mut written = 0;
+        let mut done = 0;
+        let mut last = LastStep::default();
         for part in times.chunks(STEPS_MAX) {
             let missing: Vec<i64> = part.iter().copied().filter(|time| !existing.contains(time)).collect();
             if !missing.is_empty() {
@@ -117,7 +119,9 @@ impl Backfill<'_> {
 
     /// Sends samples and returns their number.
     async fn push(&self, samples: &Samples) -> Result<usize> {
-        let (mut request, mut request_samples, mut written) = (Vec::new(), 0, 0);
+        let mut request = Vec::new();
+        let mut request_samples = 0;
+        let mut written = 0;
         for (labels, points) in samples {
             request.push(Series {
                 labels: labels.iter().map(|(name, value)| (name.as_bytes(), value.as_bytes())).collect(),

@@ -17,7 +17,8 @@ pub fn run(options: &RulesImportOptions) -> Result<()> {
         |rule: &Value| parse_group(&json!({"name": "imported", "rules": [rule]}).to_string()).map(drop);
     let mut alerting = migrate::grafana::translate(&files, &check, &|name| std::env::var(name).ok())?;
     // Name, text and permissions of each file. Receivers have secrets.
-    let (mut outputs, left_out) = (Vec::new(), &mut alerting.report.left_out);
+    let mut outputs = Vec::new();
+    let left_out = &mut alerting.report.left_out;
     if !alerting.groups.is_empty() {
         let text = to_yaml(&json!({"groups": alerting.groups}))?;
         left_out
@@ -41,7 +42,8 @@ pub fn run(options: &RulesImportOptions) -> Result<()> {
             .with_context(|| format!("cannot write {}", path.display()))?;
         println!("wrote {}", path.display());
     }
-    let (colors, report) = (Colors::stdout(), &alerting.report);
+    let colors = Colors::stdout();
+    let report = &alerting.report;
     report.changed.iter().for_each(|sentence| println!("{}: {sentence}", colors.warning("changed")));
     report.left_out.iter().for_each(|sentence| println!("{}: {sentence}", colors.error("left out")));
     if !report.left_out.is_empty() {

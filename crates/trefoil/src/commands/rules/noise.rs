@@ -82,7 +82,8 @@ pub async fn replay(options: &RulesReplayOptions) -> Result<()> {
 /// change that has the same labels and overlaps it in time.
 fn print_alerts([before, after]: [&Value; 2]) {
     let alerts = |outcome: &Value| outcome["alerts"].as_array().cloned().unwrap_or_default();
-    let (before, mut after) = (alerts(before), alerts(after));
+    let before = alerts(before);
+    let mut after = alerts(after);
     let mut rows = Vec::new();
     for alert in &before {
         let same = after.iter().position(|other| overlap(alert, other));

@@ -21,7 +21,8 @@ pub async fn lines(client: &Client, scopes: &[ScopeSpans]) -> Vec<String> {
     let spans = || scopes.iter().flat_map(|scope| &scope.spans);
     let Some(first) = spans().min_by_key(|span| span.start_ns) else { return Vec::new() };
     let end_ns = spans().map(|span| span.start_ns.saturating_add(span.duration_ns)).max().unwrap_or(0);
-    let (id, start_ns) = (hex::encode(&first.trace_id), first.start_ns.saturating_sub(MARGIN_NS).max(0));
+    let id = hex::encode(&first.trace_id);
+    let start_ns = first.start_ns.saturating_sub(MARGIN_NS).max(0);
     let mut searches = vec![(
         "logged exceptions",
         exceptions(client, &id, start_ns, end_ns.saturating_add(MARGIN_NS)).await,

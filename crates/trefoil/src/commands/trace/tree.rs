@@ -44,7 +44,8 @@ pub fn rows(scopes: &[ScopeSpans], spans_max: usize) -> Vec<Row<'_>> {
     // Spans in a cycle of parents have no root, so every span is also tried as a root.
     roots.extend(0..spans.len());
     children.iter_mut().for_each(|list| list.sort_by_key(|at| Reverse(spans[*at].0.start_ns)));
-    let (mut rows, mut is_done) = (Vec::new(), vec![false; spans.len()]);
+    let mut rows = Vec::new();
+    let mut is_done = vec![false; spans.len()];
     for root in roots {
         // The next span is at the end of the stack.
         let mut stack = vec![(root, 0)];

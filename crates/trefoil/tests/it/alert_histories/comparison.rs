@@ -75,7 +75,8 @@ pub fn compare(recording: &Recording, sent: Vec<Message>) -> Report {
     let recorded: Vec<_> = histories.iter().flat_map(|history| history.messages.clone()).collect();
     let mut report =
         Report { histories_count: histories.len(), recorded_count: recorded.len(), ..Report::default() };
-    let (mut expected, mut actual) = (by_group(recorded), by_group(sent));
+    let mut expected = by_group(recorded);
+    let mut actual = by_group(sent);
     for name in expected.keys().chain(actual.keys()).cloned().collect::<BTreeSet<_>>() {
         let history = histories.iter().find(|history| name.split('.').next() == Some(&history.name)).unwrap();
         let [mut expected, mut actual] =
@@ -100,7 +101,8 @@ pub fn compare(recording: &Recording, sent: Vec<Message>) -> Report {
 }
 
 fn by_group(messages: Vec<Message>) -> BTreeMap<String, Group> {
-    let (marker, mut groups) = (Regex::new("GROUP(.*?)END").unwrap(), BTreeMap::<_, Group>::new());
+    let marker = Regex::new("GROUP(.*?)END").unwrap();
+    let mut groups = BTreeMap::<_, Group>::new();
     for mut message in messages {
         let text = message.request.to_string();
         let name = &marker.captures(&text).unwrap_or_else(|| panic!("a message of no group: {text}"))[1];

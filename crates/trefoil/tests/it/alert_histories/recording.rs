@@ -78,7 +78,8 @@ impl Recording {
         let joined = |key: &str| -> Vec<Value> {
             self.histories.iter().flat_map(|history| history.configs[version][key].clone()).collect()
         };
-        let (mut route, mut receivers) = (self.plan.root_route.clone(), joined("receivers"));
+        let mut route = self.plan.root_route.clone();
+        let mut receivers = joined("receivers");
         route["routes"] = joined("routes").into();
         receivers.push(json!({"name": route["receiver"]}));
         Some(json!({

@@ -33,7 +33,8 @@ pub async fn run(recording: &Recording) -> Vec<Message> {
     for silence in recording.histories.iter().flat_map(|history| &history.silences) {
         post(&server, "/alertmanager/api/v2/silences", "application/json", silence.to_string().into()).await;
     }
-    let (mut is_running, mut next_minute) = (true, 1);
+    let mut is_running = true;
+    let mut next_minute = 1;
     for at_s in (STEP_S..=plan.end_s).step_by(STEP_S as usize) {
         let left = Duration::from_secs((at_s - elapsed_s(plan.start_unix_s)).max(0) as u64);
         clock.advance_in_steps(left, JUMP).await;
@@ -63,7 +64,9 @@ fn elapsed_s(start_unix_s: i64) -> i64 {
 /// Starts the stand-in for all receivers, and returns its URL and its messages.
 async fn start_receivers(plan: &Plan) -> (String, Arc<Mutex<Vec<Message>>>) {
     let messages = Arc::new(Mutex::new(Vec::new()));
-    let (received, answer, start_unix_s) = (messages.clone(), plan.answer.clone(), plan.start_unix_s);
+    let received = messages.clone();
+    let answer = plan.answer.clone();
+    let start_unix_s = plan.start_unix_s;
     let receive = move |uri: Uri, headers: HeaderMap, axum::Json(body): axum::Json<Value>| async move {
         let authorization = headers.get("authorization").map(|value| value.to_str().unwrap());
         let request = json!({"path": uri.to_string(), "authorization": authorization, "body": body});

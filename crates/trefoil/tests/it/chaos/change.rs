@@ -93,8 +93,8 @@ impl Change {
         let names =
             |places: &[usize]| places.iter().map(|place| cluster.nodes[*place].name.clone()).collect();
         // Far from the usual number, most changes lead back to it.
-        let (is_small, is_large) =
-            (count < usual && random.below(2) == 0, count > usual && random.below(2) == 0);
+        let is_small = count < usual && random.below(2) == 0;
+        let is_large = count > usual && random.below(2) == 0;
         loop {
             let kind = match random.below(6) {
                 _ if is_small => Kind::Add,

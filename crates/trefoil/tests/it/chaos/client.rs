@@ -31,7 +31,9 @@ pub struct ClusterClient {
 impl ClusterClient {
     /// Asks the servers at `urls`, for a complete answer up to `patience`.
     pub fn new(urls: Vec<String>, patience: Duration) -> Self {
-        let (next, incomplete, rejections) = (Arc::default(), None, Arc::default());
+        let next = Arc::default();
+        let incomplete = None;
+        let rejections = Arc::default();
         Self {
             urls: Arc::new(Mutex::new(urls)),
             tenant: String::new(),
@@ -114,7 +116,8 @@ impl ClusterClient {
     /// JSON response to a GET request; `None` for status 404. Repeats it after errors, for the bucket fails now and then, and when
     /// the response says that rows may be missing.
     pub async fn get(&self, path: &str, params: &[(&str, String)]) -> Option<Value> {
-        let (started, mut is_slow) = (Instant::now(), false);
+        let started = Instant::now();
+        let mut is_slow = false;
         loop {
             let problem = match self.try_get(path, params).await {
                 Ok(answer) => match incompleteness(&answer) {
@@ -126,7 +129,8 @@ impl ClusterClient {
                 Err(error) if may_exist(&error) && self.takes_incomplete() => return None,
                 Err(error) => error,
             };
-            let (url, waited) = (self.url(), started.elapsed());
+            let url = self.url();
+            let waited = started.elapsed();
             assert!(waited < self.patience, "{url}{path} {params:?}, for {waited:.0?}: {problem}");
             if waited > SLOW && !std::mem::replace(&mut is_slow, true) {
                 eprintln!("          no complete answer to {path} {params:?} for {SLOW:?}: {problem}");
@@ -152,7 +156,8 @@ impl ClusterClient {
         let request = self.sign(client().get(format!("{}{path}", self.url())).query(params));
         let answer =
             request.header("accept", "application/json").send().await.map_err(|e| format!("{e:?}"))?;
-        let (status, text) = (answer.status(), answer.text().await.map_err(|e| e.to_string())?);
+        let status = answer.status();
+        let text = answer.text().await.map_err(|e| e.to_string())?;
         match status.as_u16() {
             200 => Ok(text),
             code => Err(format!("{code}: {text}")),

@@ -14,7 +14,8 @@ pub struct NodeClock {
 
 /// Compiles the library into `dir`. `None` without a C compiler: then no clock jumps.
 pub fn compile(dir: &Path) -> Option<PathBuf> {
-    let (source, library) = (dir.join("clock.c"), dir.join("clock.so"));
+    let source = dir.join("clock.c");
+    let library = dir.join("clock.so");
     std::fs::write(&source, SOURCE).unwrap();
     let compiled =
         Command::new("cc").args(["-shared", "-fPIC", "-O1", "-o"]).args([&library, &source]).status();

@@ -71,7 +71,8 @@ impl Status {
 /// Waits until one more node can go for good. Returns the time from `began` until that was so. `watch` is called all the time.
 pub async fn wait(cluster: &mut Cluster, began: Instant, is_sudden: bool, watch: impl Fn()) -> Duration {
     let earliest = if is_sudden { NOTICED } else { Duration::ZERO };
-    let (processor_time, mut healthy_since) = (ProcessorTime::now(), None);
+    let processor_time = ProcessorTime::now();
+    let mut healthy_since = None;
     loop {
         watch();
         cluster.nodes.iter_mut().for_each(|node| node.check_process());

@@ -33,7 +33,8 @@ pub fn enter(test: &str) -> bool {
         .stderr(Stdio::inherit())
         .output()
         .unwrap();
-    let (status, report) = (output.status, String::from_utf8_lossy(&output.stdout));
+    let status = output.status;
+    let report = String::from_utf8_lossy(&output.stdout);
     // A name that matches no test is a success, too.
     assert!(
         status.success() && report.contains(" 1 passed;"),

@@ -261,7 +261,8 @@ async fn write(signal: Signal, state: Arc<State>) {
         let numbers = *begin..*begin + ROWS_PER_BATCH;
         *begin = numbers.end;
         let rows: Vec<Row> = numbers.map(|number| Row { writer: group.writer, number }).collect();
-        let (request, started) = (signal.push(&rows, state.begin_ns), Instant::now());
+        let request = signal.push(&rows, state.begin_ns);
+        let started = Instant::now();
         let failures = deliver(&client, &state.of_tenant(&state.server, group.writer), &request).await;
         group.ledger.acknowledge(&rows);
         state.note_duration(started.elapsed());
@@ -282,7 +283,8 @@ pub async fn deliver(client: &reqwest::Client, server: &ClusterClient, request: 
     let mut failures = String::new();
     loop {
         server.turn();
-        let (url, tried) = (server.url(), Instant::now());
+        let url = server.url();
+        let tried = Instant::now();
         let Err(error) = push(client, server, &url, request).await else { return failures };
         if failures.lines().count() < FAILURES_MAX {
             let _ = writeln!(failures, "  {url} after {:.1?}: {}", tried.elapsed(), error.trim_end());

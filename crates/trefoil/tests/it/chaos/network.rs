@@ -27,7 +27,8 @@ pub fn create(nodes: usize) {
     ip(&["address", "add", &format!("{}/24", host_address()), "dev", "nodes"]);
     ip(&["link", "set", "nodes", "up"]);
     for node in 0..nodes {
-        let (name, device) = (namespace(node), format!("link{node}"));
+        let name = namespace(node);
+        let device = format!("link{node}");
         ip(&["netns", "add", &name]);
         ip(&["link", "add", &device, "type", "veth", "peer", "name", "eth0", "netns", &name]);
         ip(&["link", "set", &device, "master", "nodes", "up"]);

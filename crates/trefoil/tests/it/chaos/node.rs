@@ -109,7 +109,8 @@ impl Node {
         std::fs::create_dir(&dir).unwrap();
         let clock = clock_library.map(|library| NodeClock::new(library, &dir));
         let server = ClusterClient::new(vec![format!("http://{}:3100", address(number))], ANSWER_TIMEOUT);
-        let (name, program) = (String::new(), program());
+        let name = String::new();
+        let program = program();
         let node = Self { number, name, target: "all", program, server, dir, clock, process: None };
         std::fs::create_dir(node.disk()).unwrap();
         let size = format!("size={DISK_MIB}m");

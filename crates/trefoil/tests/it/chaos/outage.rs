@@ -55,14 +55,13 @@ impl Plan {
         let mut kinds = Kind::parse_list(&self.faults);
         eprintln!("{} ingesters and a ruler for {:?}, seed {}", self.ingesters, self.duration, self.seed);
         let mut cluster = Cluster::new(self.ingesters + 1, FLUSH_BYTES);
-        let (minio, report) = (Minio::start().await, Arc::new(Report::new()));
+        let minio = Minio::start().await;
+        let report = Arc::new(Report::new());
         kinds.retain(|kind| self.can_run(*kind, &cluster, &report));
         // An upgrade needs a cluster that the previous release has founded. All other faults hit a cluster of this one.
         let (upgrades, others) = kinds.into_iter().partition(|kind| *kind == Kind::Upgrade);
-        let (upgrades, others) = (
-            Schedule::new(upgrades, Duration::ZERO, self.seed),
-            Schedule::new(others, self.duration, self.seed),
-        );
+        let upgrades = Schedule::new(upgrades, Duration::ZERO, self.seed);
+        let others = Schedule::new(others, self.duration, self.seed);
         if let Some(old_program) = &self.old_program {
             self.run_schedule(upgrades, old_program, &mut cluster, &minio, &report).await;
         }
@@ -142,7 +141,8 @@ struct Schedule {
 
 impl Schedule {
     fn new(kinds: Vec<Kind>, duration: Duration, seed: u64) -> Self {
-        let (end, random) = (Instant::now() + duration, Random((seed << 1) | 1));
+        let end = Instant::now() + duration;
+        let random = Random((seed << 1) | 1);
         Self { kinds, remaining: Vec::new(), drawn: 0, end, random }
     }
 

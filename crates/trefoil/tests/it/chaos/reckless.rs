@@ -69,7 +69,9 @@ impl History {
 pub async fn run(plan: &Plan) {
     let mut random = Random(plan.seed | 1);
     let (mut cluster, load) = plan.start().await;
-    let (started, mut history, mut lost) = (Instant::now(), History::default(), 0);
+    let started = Instant::now();
+    let mut history = History::default();
+    let mut lost = 0;
     while started.elapsed() < plan.duration {
         eprintln!("{:>6.1} s: {} rows acknowledged", started.elapsed().as_secs_f32(), load.acknowledged());
         let first = history.disturb(&mut random, plan, &mut cluster, &load).await;
@@ -96,7 +98,8 @@ pub async fn run(plan: &Plan) {
 
 /// Waits until the cluster is healthy, or, unless it `must` be, until it does not change any more.
 async fn settle(cluster: &mut Cluster, must: bool) -> Status {
-    let (began, mut last) = (ProcessorTime::now(), (String::new(), Instant::now()));
+    let began = ProcessorTime::now();
+    let mut last = (String::new(), Instant::now());
     loop {
         cluster.nodes.iter_mut().for_each(|node| node.check_process());
         cluster.server.turn();

@@ -48,7 +48,9 @@ impl Plan {
         let mut random = Random(self.seed | 1);
         let (mut cluster, load) = self.start().await;
         let reader = Reader::start(load.clone(), cluster.server.clone(), self.seed);
-        let (started, began, mut recoveries) = (Instant::now(), ProcessorTime::now(), Vec::new());
+        let started = Instant::now();
+        let began = ProcessorTime::now();
+        let mut recoveries = Vec::new();
         while started.elapsed() < self.duration {
             let change = Change::choose(&mut random, &cluster, self.nodes, recoveries.len());
             let changed = Instant::now();
@@ -95,7 +97,8 @@ struct Reader {
 impl Reader {
     fn start(load: Arc<Load>, server: ClusterClient, seed: u64) -> Self {
         let stop = Arc::<AtomicBool>::default();
-        let (stopped, mut random) = (stop.clone(), Random(!seed | 1));
+        let stopped = stop.clone();
+        let mut random = Random(!seed | 1);
         let task = tokio::spawn(async move {
             while !stopped.load(Ordering::Relaxed) {
                 load.verify(&server, load::RECENT_EPOCHS).await;

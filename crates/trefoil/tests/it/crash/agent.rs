@@ -66,7 +66,8 @@ struct Progress {
 
 impl Writer {
     fn start(folder: &Path, random: Random) -> Self {
-        let (folder, progress) = (folder.to_owned(), Arc::new(Progress::default()));
+        let folder = folder.to_owned();
+        let progress = Arc::new(Progress::default());
         let shared = progress.clone();
         Self { progress, thread: std::thread::spawn(move || write(&folder, random, &shared)) }
     }
@@ -95,7 +96,8 @@ fn write(folder: &Path, mut random: Random, progress: &Progress) {
         file.write_all(second.as_bytes()).unwrap();
         progress.written.fetch_add(count, Ordering::Relaxed);
     };
-    let (mut file, burst) = (open(), if lines_min() > 0 { LONG_BURST } else { BURST });
+    let mut file = open();
+    let burst = if lines_min() > 0 { LONG_BURST } else { BURST };
     while !progress.is_stopped.load(Ordering::Relaxed) {
         lines(&mut file, 1 + random.below(burst));
         std::thread::sleep(Duration::from_millis(random.below(10)));
@@ -141,7 +143,8 @@ fn logrotate() -> Option<OsString> {
 /// Rotates the log by logrotate. Returns `false` without that program.
 fn run_logrotate(folder: &Path, mode: &str) -> bool {
     let Some(program) = logrotate() else { return false };
-    let (log, dir) = (folder.join("a.log"), folder.parent().unwrap());
+    let log = folder.join("a.log");
+    let dir = folder.parent().unwrap();
     let settings = format!("rotate {ROTATED_MAX}\nmissingok\ncompress\ndelaycompress\n{mode}");
     let config = dir.join("logrotate.conf");
     fs::write(&config, format!("{} {{\n{settings}\n}}\n", log.display())).unwrap();
@@ -236,7 +239,8 @@ fn lines_min() -> u64 {
 #[tokio::test(flavor = "multi_thread")]
 async fn each_line_arrives_once_and_in_order() {
     let seed = seed();
-    let (mut random, begin_ns) = (Random(seed | 1), crate::harness::now_ns());
+    let mut random = Random(seed | 1);
+    let begin_ns = crate::harness::now_ns();
     let dir = tempfile::tempdir().unwrap();
     let logs = dir.path().join("logs");
     fs::create_dir(&logs).unwrap();

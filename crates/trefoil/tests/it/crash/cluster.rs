@@ -21,7 +21,8 @@ pub async fn fail_nodes(traffic: impl Traffic, rounds: u32) {
     let bucket = tempfile::tempdir().unwrap();
     let mut nodes: [Server; NODES] = cluster_nodes(bucket.path());
     join_all(nodes.iter_mut().map(|node| node.start())).await;
-    let (ledger, begin_ns) = (Arc::new(Ledger::default()), rows::begin_ns());
+    let ledger = Arc::new(Ledger::default());
+    let begin_ns = rows::begin_ns();
     let urls = nodes.iter().map(|node| node.url()).collect();
     let load = Load::start(traffic, urls, ledger.clone(), begin_ns, 4);
     for round in 1..=rounds {

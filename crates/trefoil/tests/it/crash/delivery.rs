@@ -67,7 +67,8 @@ struct History {
 
 impl History {
     fn config(&self) -> Value {
-        let (mut clients, mut jobs) = (Vec::new(), Vec::new());
+        let mut clients = Vec::new();
+        let mut jobs = Vec::new();
         let tenant_key = if self.seed.is_multiple_of(2) { "tenant_id" } else { "bearer_token" };
         for (at, tenant) in self.tenants.iter().filter(|tenant| tenant.is_configured).enumerate() {
             // Names pass from one client to another, but not to a new tenant: that would be a correction of the old client.
@@ -170,10 +171,11 @@ async fn each_line_reaches_its_own_tenant_once() {
     let (first, end) = seeds.split_once("..").unwrap();
     let [port] = testkit::free_ports().unwrap();
     for seed in first.parse::<u64>().unwrap()..end.parse().unwrap() {
-        let (proxy, mut agent) = (Arc::<Mutex<Proxy>>::default(), Agent::new(&Value::Null));
+        let proxy = Arc::<Mutex<Proxy>>::default();
+        let mut agent = Agent::new(&Value::Null);
         agent.port = Some(port);
-        let (random, url) =
-            (Random((seed + 1).wrapping_mul(0x9e37_79b9_7f4a_7c15)), start_proxy(proxy.clone()).await);
+        let random = Random((seed + 1).wrapping_mul(0x9e37_79b9_7f4a_7c15));
+        let url = start_proxy(proxy.clone()).await;
         let mut history = History { seed, random, agent, is_running: false, proxy, url, tenants: Vec::new() };
         history.add_tenant().await;
         history.add_tenant().await;

@@ -68,7 +68,8 @@ async fn hours_left(server: &Server) -> Option<i64> {
 #[tokio::test]
 #[ignore = "needs root"]
 async fn a_server_warns_days_ahead_also_after_a_restart_until_retention_suffices() {
-    let (clock, disk) = (TestClock::start(), Tmpfs::mount(12).expect("mounting a small disk needs root"));
+    let clock = TestClock::start();
+    let disk = Tmpfs::mount(12).expect("mounting a small disk needs root");
     let mut server = server_on(&disk);
     server.start().await;
     for hour in 0..8 {
@@ -110,7 +111,8 @@ async fn a_server_warns_of_its_data_on_a_tmpfs() {
 
 /// Fills the disk of a server that has old blocks and a long log, and restarts it without retention and then with `setting` of `section`.
 async fn recover_from_a_full_disk(section: &str, setting: &str, value: &str) {
-    let (clock, disk) = (TestClock::start(), Tmpfs::mount(8).expect("mounting a small disk needs root"));
+    let clock = TestClock::start();
+    let disk = Tmpfs::mount(8).expect("mounting a small disk needs root");
     let mut server = server_on(&disk);
     server.start().await;
     for number in 0..20 {

@@ -71,7 +71,8 @@ impl Load {
 
 async fn write(traffic: impl Traffic, writer: u64, state: Arc<State>) {
     let client = reqwest::Client::builder().timeout(Duration::from_secs(20)).build().unwrap();
-    let (mut number, mut urls) = (0, state.urls.iter().cycle().skip(writer as usize));
+    let mut number = 0;
+    let mut urls = state.urls.iter().cycle().skip(writer as usize);
     while !state.stop.load(Ordering::Relaxed) {
         let rows: Vec<Row> = (number..number + ROWS_PER_BATCH).map(|number| Row { writer, number }).collect();
         number += ROWS_PER_BATCH;

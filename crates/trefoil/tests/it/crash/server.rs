@@ -65,7 +65,8 @@ impl QueryTarget for Server {
             // Queries can fail because of injected faults.
             let url = format!("{}{path}", self.url());
             let answer = http_client().get(&url).query(params).send().await.unwrap();
-            let (status, text) = (answer.status(), answer.text().await.unwrap());
+            let status = answer.status();
+            let text = answer.text().await.unwrap();
             match status.as_u16() {
                 200 => return Some(serde_json::from_str(&text).unwrap()),
                 404 => return None,

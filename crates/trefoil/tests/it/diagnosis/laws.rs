@@ -87,7 +87,8 @@ impl Service {
                 )
             }
             Sign::Counter(code) => {
-                let (mut counts, mut points) = ([0; 2], Vec::new());
+                let mut counts = [0; 2];
+                let mut points = Vec::new();
                 for (ago, fails) in moments() {
                     counts[usize::from(fails)] += 30;
                     points.extend([false, true].map(|fails| {
@@ -305,7 +306,8 @@ async fn a_failing_route_behind_a_proxy_is_one_finding_with_exact_counts() {
     let (_clock, server) = start().await;
     let client = server.member_of("acme").await;
     let routes = ["/products", "/products", "/search", "/checkout"];
-    let (mut spans, mut lines) = (Vec::new(), Vec::new());
+    let mut spans = Vec::new();
+    let mut lines = Vec::new();
     for ago in (2..3600).rev().step_by(2) {
         let route = routes[ago as usize / 2 % routes.len()];
         let fails = route == "/checkout" && ago < 600;

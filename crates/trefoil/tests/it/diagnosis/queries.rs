@@ -13,7 +13,8 @@ pub async fn check_facts(findings: &[Value], get: impl AsyncFn(&str, &[(&str, &s
     let facts = Vec::from_iter(facts.filter(|fact| fact["query"].is_object()));
     let mut mismatches = Vec::new();
     for fact in &facts {
-        let (text, query) = (fact["text"].as_str().unwrap(), fact["query"]["text"].as_str().unwrap());
+        let text = fact["text"].as_str().unwrap();
+        let query = fact["query"]["text"].as_str().unwrap();
         let language = fact["query"]["language"].as_str().unwrap();
         // Steps end at any millisecond, and a single line may lie in the last fraction of a second. Only
         // Tempo's API needs whole seconds.

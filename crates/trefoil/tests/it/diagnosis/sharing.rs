@@ -25,11 +25,13 @@ async fn services(client: &Client, parameters: &str) -> String {
 #[tokio::test]
 async fn a_diagnosis_is_shared_only_within_its_tenant_policy_range_and_time() {
     let (clock, server) = start().await;
-    let (acme, other) = (server.member_of("acme").await, server.member_of("other").await);
+    let acme = server.member_of("acme").await;
+    let other = server.member_of("other").await;
     let reader = json!({"tenants": ["acme"], "permissions": ["read"]});
     let mut team = reader.clone();
     team["selectors"] = json!([r#"{service_name="b"}"#]);
-    let (colleague, team) = (server.token(reader).await, server.token(team).await);
+    let colleague = server.token(reader).await;
+    let team = server.token(team).await;
     push(&acme, "a", 4400).await;
     push(&other, "z", 4400).await;
     assert_eq!(services(&acme, "").await, "a");

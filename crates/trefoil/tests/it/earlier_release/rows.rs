@@ -98,7 +98,8 @@ pub async fn get(server: &Server, path: &str, params: &[(&str, &str)]) -> Value 
     let range = range();
     let request = http_client().get(format!("{}{path}", server.url())).query(params).query(&range);
     let answer = request.header("x-loki-response-encoding-flags", "categorize-labels").send().await.unwrap();
-    let (status, text) = (answer.status(), answer.text().await.unwrap());
+    let status = answer.status();
+    let text = answer.text().await.unwrap();
     assert_eq!(status, 200, "{path} {params:?}: {text}");
     serde_json::from_str(&text).unwrap()
 }

@@ -125,8 +125,8 @@ async fn saving_contact_points_does_not_drop_a_schedule() {
         json!({"alertmanager_config": config.to_string()}).to_string()
     };
     let schedule = json!({"people": ["anna"], "starts": "2026-01-05 09:00", "shift": "1w"});
-    let (plain, on_call) =
-        (body(json!({"name": "shop"})), body(json!({"name": "shop", "schedule": schedule})));
+    let plain = body(json!({"name": "shop"}));
+    let on_call = body(json!({"name": "shop", "schedule": schedule}));
     assert_eq!(send(&server, Method::POST, "/api/v1/alerts", &plain).await.0, 201);
     let set_by_tool = async |body: &str| {
         let request = http_client().post(format!("{}/api/v1/alerts", server.url()));

@@ -67,7 +67,8 @@ impl Exchange {
         let request = self.headers.iter().fold(request, |request, (name, value)| request.header(name, value));
         let body = bytes(self.body.as_ref(), self.body_text.as_ref(), self.body_base64.as_ref());
         let response = request.body(body).send().await.unwrap();
-        let (status, ours) = (response.status().as_u16(), response.bytes().await.unwrap());
+        let status = response.status().as_u16();
+        let ours = response.bytes().await.unwrap();
         if status != self.status {
             return Some(format!(
                 "status {status} instead of {}: {}",

@@ -4,8 +4,8 @@ use serde_json::{Map, Value};
 
 /// Changes `response`, which has answered a request for `path`.
 pub fn remove(path: &str, response: &mut Value) {
-    let (is_search, is_compare) =
-        (path.to_lowercase().contains("/search"), response.to_string().contains("__meta_type"));
+    let is_search = path.to_lowercase().contains("/search");
+    let is_compare = response.to_string().contains("__meta_type");
     visit("", response, &|key, fields| {
         fields.retain(|name, value| !is_default(name, value));
         if let Some(Value::String(id)) = fields.get_mut("traceID") {

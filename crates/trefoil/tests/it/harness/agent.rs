@@ -31,7 +31,8 @@ impl Agent {
 
     /// An agent that gets its configuration from `args`. It is not started.
     pub fn with_args(args: &[&str]) -> Self {
-        let (dir, mut command) = (tempfile::tempdir().unwrap(), without_user_variables(&program()));
+        let dir = tempfile::tempdir().unwrap();
+        let mut command = without_user_variables(&program());
         command.arg("agent").args(args).current_dir(&dir).stdin(Stdio::piped()).stdout(Stdio::null());
         command.env("XDG_STATE_HOME", dir.path().join("state"));
         Self {

@@ -28,7 +28,8 @@ impl Server {
     }
 
     fn single(common: &str, limits: &str) -> Self {
-        let (mut server, [otlp_http_port, otlp_grpc_port]) = (Self::unconfigured(), free_ports());
+        let mut server = Self::unconfigured();
+        let [otlp_http_port, otlp_grpc_port] = free_ports();
         (server.otlp_http_port, server.otlp_grpc_port) = (otlp_http_port, otlp_grpc_port);
         server.write_config(&format!(
             "server: {{http_listen_address: 127.0.0.1, http_listen_port: {}, \
@@ -44,7 +45,8 @@ impl Server {
 
     /// Configures a node of a cluster with the roles of `target`. Starting nodes find it at `join_port`.
     pub fn node(name: &str, target: &str, bucket: &Path, join_port: u16, join_members: &[String]) -> Self {
-        let (node, [grpc_port]) = (Self::unconfigured(), free_ports());
+        let node = Self::unconfigured();
+        let [grpc_port] = free_ports();
         let config = json!({
             "target": target,
             "auth_enabled": true,

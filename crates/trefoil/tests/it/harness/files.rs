@@ -19,7 +19,8 @@ pub fn zstd_frames(bytes: &[u8]) -> impl Iterator<Item = Vec<u8>> {
 /// Whether `file` has `text` as plain bytes, or in a compressed record if it is a segment of a log. A file that is gone has none.
 /// Blocks are not decompressed, because those of the audit log keep the queries of delete requests.
 pub fn file_holds(file: &Path, text: &str) -> bool {
-    let (bytes, finder) = (std::fs::read(file).unwrap_or_default(), memmem::Finder::new(text));
+    let bytes = std::fs::read(file).unwrap_or_default();
+    let finder = memmem::Finder::new(text);
     let is_segment = file.extension().is_some_and(|extension| extension == "wal");
     finder.find(&bytes).is_some()
         || is_segment && zstd_frames(&bytes).any(|frame| finder.find(&frame).is_some())

@@ -17,7 +17,8 @@ const MOCK_TURNS: usize = 8;
 
 /// Returns when all threads of servers sleep at the same time.
 pub async fn wait() {
-    let (started, mut previous) = (Instant::now(), sleeping_threads());
+    let started = Instant::now();
+    let mut previous = sleeping_threads();
     loop {
         tokio::time::sleep((started.elapsed() / 10).clamp(SHORTEST_PAUSE, LONGEST_PAUSE)).await;
         for _ in 0..MOCK_TURNS {

@@ -44,9 +44,12 @@ pub(super) struct Jump {
 impl InProcess {
     /// Starts a server as the command line does with `config_file`. Its log and the error that ends it are written to `log`.
     pub fn spawn(config_file: PathBuf, clock: Clock, log: &Log) -> (Self, TimeControl) {
-        let ((stop, stopped), (alive, dropped)) = (oneshot::channel(), oneshot::channel());
+        let (stop, stopped) = oneshot::channel();
+        let (alive, dropped) = oneshot::channel();
         let (jumps, requests) = mpsc::unbounded_channel();
-        let (own_clock, log_file, log) = (clock.clone(), log.path().to_owned(), log.open());
+        let own_clock = clock.clone();
+        let log_file = log.path().to_owned();
+        let log = log.open();
         let run = move || {
             let source = ConfigSource { config_file: Some(config_file), ..ConfigSource::default() };
             let dispatch = write_log_to(log, &source);
@@ -100,7 +103,8 @@ impl Drop for InProcess {
 impl TimeControl {
     /// Lets `step` pass for the server, unless it has ended.
     pub fn jump(&self, step: Duration) -> Jump {
-        let ((arrived, arrival), (release, released)) = (oneshot::channel(), std::sync::mpsc::channel());
+        let (arrived, arrival) = oneshot::channel();
+        let (release, released) = std::sync::mpsc::channel();
         let _ = self.0.send(JumpRequest { step, arrived, released });
         Jump { arrived: arrival, _release: release }
     }

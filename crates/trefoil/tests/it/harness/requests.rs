@@ -34,7 +34,8 @@ impl Server {
             .header("x-loki-response-encoding-flags", "categorize-labels")
             .query(params);
         let answer = request.send().await.unwrap();
-        let (status, text) = (answer.status(), answer.text().await.unwrap());
+        let status = answer.status();
+        let text = answer.text().await.unwrap();
         assert_eq!(status, 200, "{path} {params:?}: {text}");
         serde_json::from_str::<Value>(&text).unwrap()["data"].take()
     }
@@ -52,7 +53,8 @@ impl Server {
         let request = http_client().get(format!("{}{path}", self.url()));
         let request = request.header("x-scope-orgid", tenant).header("accept", "application/json");
         let answer = request.send().await.map_err(|e| e.to_string())?;
-        let (status, text) = (answer.status(), answer.text().await.map_err(|e| e.to_string())?);
+        let status = answer.status();
+        let text = answer.text().await.map_err(|e| e.to_string())?;
         if status != 200 {
             return Err(format!("{status}: {text}"));
         }

@@ -47,7 +47,8 @@ enum Running {
 impl Server {
     /// A server whose configuration file the caller writes. It must listen on `http_port`.
     pub fn unconfigured() -> Self {
-        let ([http_port], dir) = (free_ports(), tempfile::tempdir().unwrap());
+        let [http_port] = free_ports();
+        let dir = tempfile::tempdir().unwrap();
         Self {
             http_port,
             otlp_http_port: 0,

@@ -89,7 +89,8 @@ impl Shop {
     pub async fn get(&self, path: &str, params: &[(&str, &str)]) -> Value {
         let request = http_client().get(format!("{}{path}", self.server.url())).query(params);
         let answer = request.header("accept", "application/json").send().await.unwrap();
-        let (status, text) = (answer.status(), answer.text().await.unwrap());
+        let status = answer.status();
+        let text = answer.text().await.unwrap();
         assert_eq!(status, 200, "{path} {params:?}: {text}");
         serde_json::from_str(&text).unwrap()
     }
@@ -138,8 +139,10 @@ struct Host {
 
 impl Host {
     async fn start(server: &Server, otlp_target: OtlpTarget) -> Self {
-        let (dir, [otlp_port]) = (tempfile::tempdir().unwrap(), free_ports());
-        let (logs, file) = (dir.path().join("log"), dir.path().join("agent.yaml"));
+        let dir = tempfile::tempdir().unwrap();
+        let [otlp_port] = free_ports();
+        let logs = dir.path().join("log");
+        let file = dir.path().join("agent.yaml");
         for folder in ["files", "containers", "pods"] {
             fs::create_dir_all(logs.join(folder)).unwrap();
         }

@@ -44,7 +44,8 @@ impl<T> Outcome for Result<T, String> {
 ///
 /// A [`super::TestClock`] is advanced between the checks, by at most [`TIMEOUT`]. What does not follow it gets that long in real time.
 pub async fn wait_for<O: Outcome>(what: &str, mut check: impl AsyncFnMut() -> O) -> O::Value {
-    let (started, advanced_max) = (Instant::now(), clock::advanced() + TIMEOUT);
+    let started = Instant::now();
+    let advanced_max = clock::advanced() + TIMEOUT;
     loop {
         match check().await.into_result() {
             Ok(value) => return value,

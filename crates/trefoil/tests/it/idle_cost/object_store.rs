@@ -35,7 +35,8 @@ impl ObjectStore {
     /// Starts the store on the runtime of the test.
     pub async fn start() -> Self {
         let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
-        let (endpoint, content) = (format!("http://{}", listener.local_addr().unwrap()), Arc::default());
+        let endpoint = format!("http://{}", listener.local_addr().unwrap());
+        let content = Arc::default();
         let router = axum::Router::new().fallback(answer).with_state(Arc::clone(&content));
         tokio::spawn(async move { axum::serve(listener, router).await });
         Self { endpoint, content }

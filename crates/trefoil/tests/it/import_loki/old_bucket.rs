@@ -53,7 +53,8 @@ impl OldBucket {
                 pairs.iter().map(|(labels, chunks)| Series { tenant: None, labels, chunks }).collect();
             self.objects.insert(file.clone(), write::index(3, &series).unwrap().into());
         }
-        let (objects, was_written) = (Arc::new(self.objects), Arc::new(AtomicBool::new(false)));
+        let objects = Arc::new(self.objects);
+        let was_written = Arc::new(AtomicBool::new(false));
         let socket = tokio::net::TcpSocket::new_v4().unwrap();
         socket.bind(([127, 0, 0, 1], 0).into()).unwrap();
         let listener = socket.listen(1024).unwrap();

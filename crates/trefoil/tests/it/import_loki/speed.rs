@@ -30,7 +30,9 @@ fn line(number: u64) -> String {
     let random =
         number.wrapping_mul(0x9e37_79b9_7f4a_7c15).rotate_left(29).wrapping_mul(0xbf58_476d_1ce4_e5b9);
     let level = ["info", "info", "debug", "warn", "error"][(random % 5) as usize];
-    let (item, user, duration) = (random % 9973, random % 499, random % 1999);
+    let item = random % 9973;
+    let user = random % 499;
+    let duration = random % 1999;
     format!(
         "level={level} caller=handler.go:212 msg=\"request completed\" method=GET path=/api/v1/items/{item} status=200 \
          user=customer-{user} duration={duration}ms request_id={random:016x} agent=\"Mozilla/5.0 (X11; Linux)\""
@@ -39,8 +41,10 @@ fn line(number: u64) -> String {
 
 async fn measure(chunks: usize, chunk_lines: usize, encoding: Encoding) -> Measurement {
     let texts: Vec<String> = (0..100_003).map(line).collect();
-    let (mut texts, mut bytes) = (texts.iter().map(String::as_str).cycle(), 0);
-    let (now_ns, mut bucket) = (crate::harness::now_ns(), OldBucket::new(encoding));
+    let mut texts = texts.iter().map(String::as_str).cycle();
+    let mut bytes = 0;
+    let now_ns = crate::harness::now_ns();
+    let mut bucket = OldBucket::new(encoding);
     for at in 0..chunks {
         let start_ns = now_ns - (1 + at as i64 % 5) * DAY_NS;
         let lines: Vec<_> =
@@ -48,20 +52,25 @@ async fn measure(chunks: usize, chunk_lines: usize, encoding: Encoding) -> Measu
         bytes += lines.iter().map(|(_, text)| text.len()).sum::<usize>();
         bucket.add("fake", &[("app", "shop"), ("pod", &format!("pod-{}", at / 2))], &lines);
     }
-    let (bucket, mut server) = (bucket.serve(LATENCY).await, Server::new(""));
+    let bucket = bucket.serve(LATENCY).await;
+    let mut server = Server::new("");
     server.start().await;
-    let (started, mut child, mut peak) = (Instant::now(), bucket.import(&server).spawn().unwrap(), 0.0);
+    let started = Instant::now();
+    let mut child = bucket.import(&server).spawn().unwrap();
+    let mut peak = 0.0;
     let file = |name: &str| std::fs::read_to_string(format!("/proc/{}/{name}", child.id())).unwrap();
     while let Some(megabytes) = peak_megabytes(&file("status")) {
         peak = megabytes;
         tokio::time::sleep(Duration::from_millis(20)).await;
     }
-    let (seconds, cpu, megabytes) =
-        (started.elapsed().as_secs_f64(), cpu_seconds(&file("stat")), bytes as f64 / 1e6);
+    let seconds = started.elapsed().as_secs_f64();
+    let cpu = cpu_seconds(&file("stat"));
+    let megabytes = bytes as f64 / 1e6;
     assert!(child.wait().unwrap().success());
     server.flush().await;
     let server_cpu = cpu_seconds(&server.proc_file("stat"));
-    let (megabytes_per_core_second, chunks_per_second) = (megabytes / cpu, chunks as f64 / seconds);
+    let megabytes_per_core_second = megabytes / cpu;
+    let chunks_per_second = chunks as f64 / seconds;
     println!(
         "{chunks} chunks with {megabytes:.0} MB in {seconds:.1} s: {chunks_per_second:.0} chunks/s, {megabytes_per_core_second:.0} MB/s \
          per core, {peak:.0} MB of memory; with the server and its flush {:.0} MB/s per core, and {:.0} MB of memory there",

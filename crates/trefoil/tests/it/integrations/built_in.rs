@@ -11,7 +11,8 @@ const FOLDER: &str =
 
 #[tokio::test]
 async fn each_alert_fires_in_a_test_of_its_file() {
-    let (catalog, pool) = (Catalog::built_in().unwrap(), base::Pool::inline());
+    let catalog = Catalog::built_in().unwrap();
+    let pool = base::Pool::inline();
     let mut failures = Vec::new();
     for integration in catalog.iter() {
         let mut found = alert_analysis::integration_alerts::run_tests(integration, &pool).await.unwrap();
@@ -139,7 +140,8 @@ async fn recordings_fill_each_panel_and_raise_no_alert() {
     let mut server = Server::with_defaults();
     server.add_config("auth_enabled: true\n");
     server.start().await;
-    let (catalog, mut failures) = (Catalog::default(), Vec::new());
+    let catalog = Catalog::default();
+    let mut failures = Vec::new();
     for integration in catalog.iter().filter(|integration| integration.dashboard.is_some()) {
         for (stride, interval) in [(1, "15s"), (4, "60s")] {
             let replay = Replay::push(&server, &integration.name, stride).await;

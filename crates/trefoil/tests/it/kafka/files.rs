@@ -15,8 +15,11 @@ fn spawn_agent_with_file(name: &str, text: &str) -> Agent {
 #[ignore = "needs kcat"]
 async fn the_collector_writes_what_alloy_reads() {
     let broker = Broker::mock().await;
-    let (address, [port], server) = (broker.address(), free_ports(), server_with(&[]).await);
-    let (url, now_ns) = (server.url(), Clock::System.now_ns());
+    let address = broker.address();
+    let [port] = free_ports();
+    let server = server_with(&[]).await;
+    let url = server.url();
+    let now_ns = Clock::System.now_ns();
     broker.produce("text", &[], b"card=4711\ncard=4712\n");
     broker.produce("app", &[], "level=warn\n".repeat(3).as_bytes());
     let collector = format!(

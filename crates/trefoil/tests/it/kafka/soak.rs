@@ -31,8 +31,10 @@ fn push(job: &str, tick: u64, count: u64, time_ns: i64) -> Vec<u8> {
     let streams = (0..STREAMS).map(|stream| {
         let mut values = String::new();
         for at in (stream..count).step_by(STREAMS as usize) {
-            let (number, time_ns) = (tick * count + at, time_ns + at as i64);
-            let (user, took) = (number * 7919 % 10_007, number * 31 % 997);
+            let number = tick * count + at;
+            let time_ns = time_ns + at as i64;
+            let user = number * 7919 % 10_007;
+            let took = number * 31 % 997;
             write!(values, r#",["{time_ns}","n={number} level=info method=GET path=/api/orders/{user} status=200 took={took}ms"]"#).unwrap();
         }
         format!(r#"{{"stream":{{"job":"{job}","pod":"{stream}"}},"values":[{}]}}"#, &values[1..])
@@ -42,9 +44,11 @@ fn push(job: &str, tick: u64, count: u64, time_ns: i64) -> Vec<u8> {
 
 /// Sends the rows of `ticks` ticks to the two ports of an agent, each request until it is taken. Returns the time that this took.
 async fn load([port, raw_port]: [u16; 2], ticks: u64) -> Duration {
-    let (started, start_ns) = (tokio::time::Instant::now(), Clock::System.now_ns());
+    let started = tokio::time::Instant::now();
+    let start_ns = Clock::System.now_ns();
     let url = |port| format!("http://127.0.0.1:{port}/loki/api/v1/push");
-    let (lines_url, raw_url) = (url(port), url(raw_port));
+    let lines_url = url(port);
+    let raw_url = url(raw_port);
     for tick in 0..ticks {
         let since = TICK * tick as u32;
         tokio::time::sleep_until(started + since).await;
@@ -91,7 +95,8 @@ async fn each_row_is_stored_once_while_all_are_killed_in_turn() {
     let minutes: u64 = std::env::var("TREFOIL_KAFKA_MINUTES").map_or(10, |text| text.parse().unwrap());
     let mut broker = Broker::apache_kafka(3, TOPICS);
     let mut server = server_with(&[consumer(&broker, json!({}))]).await;
-    let (ports, ticks) = (free_ports(), minutes * 600);
+    let ports = free_ports();
+    let ticks = minutes * 600;
     let raw = producer(&broker, json!({"topic": "raw", "encoding": "raw"}));
     let mut writer = writer(ports, producer(&broker, json!({})), raw).await;
     let topic = json!({"brokers": [broker.address()], "topics": ["raw"], "labels": {"job": "raw"}, "use_incoming_timestamp": true});
@@ -99,7 +104,8 @@ async fn each_row_is_stored_once_while_all_are_killed_in_turn() {
     let mut reader =
         start_agent(json!({"clients": [client], "scrape_configs": [{"job_name": "raw", "kafka": topic}]}))
             .await;
-    let (is_sent, mut kills) = (tokio::sync::Notify::new(), 0);
+    let is_sent = tokio::sync::Notify::new();
+    let mut kills = 0;
     let sending = async {
         let took = load(ports, ticks).await;
         is_sent.notify_one();
@@ -137,9 +143,11 @@ async fn each_row_is_stored_once_while_all_are_killed_in_turn() {
 
 /// Times from the push of a line to the agent until a query finds it, sorted.
 async fn delays(server: &Server, port: u16) -> Vec<Duration> {
-    let (mut delays, began) = (Vec::new(), Instant::now());
+    let mut delays = Vec::new();
+    let began = Instant::now();
     while began.elapsed() < TICK * COMPARED_TICKS as u32 {
-        let (started, time_ns) = (Instant::now(), Clock::System.now_ns().to_string());
+        let started = Instant::now();
+        let time_ns = Clock::System.now_ns().to_string();
         post_json(
             port,
             "/loki/api/v1/push",
@@ -177,11 +185,12 @@ async fn cost_beside_the_direct_way() {
         };
         let before = cpu().await;
         let (_, delays) = tokio::join!(load(ports, COMPARED_TICKS), delays(&server, ports[0]));
-        let (after, millions) =
-            (cpu().await, (COMPARED_TICKS * (LINES + RAW_LINES + SAMPLES + SPANS)) as f64 / 1e6);
+        let after = cpu().await;
+        let millions = (COMPARED_TICKS * (LINES + RAW_LINES + SAMPLES + SPANS)) as f64 / 1e6;
         let [of_agent, of_server, of_broker] = [0, 1, 2].map(|at| (after[at] - before[at]) / millions);
-        let (way, median, longest) =
-            (if is_direct { "direct" } else { "Kafka" }, delays[delays.len() / 2], delays[delays.len() - 1]);
+        let way = if is_direct { "direct" } else { "Kafka" };
+        let median = delays[delays.len() / 2];
+        let longest = delays[delays.len() - 1];
         println!(
             "| {way} | {of_agent:.2} | {of_server:.2} | {of_broker:.2} | {median:.0?} | {longest:.0?} |"
         );

@@ -90,7 +90,8 @@ impl Content {
             ));
         }
         self.series.keys().chain(other.series.keys()).find_map(|key| {
-            let (own, others) = (self.series.get(key), other.series.get(key));
+            let own = self.series.get(key);
+            let others = other.series.get(key);
             let is_equal = own.zip(others).is_some_and(|(own, others)| bounds::are_equal(own, others));
             (!is_equal).then(|| format!("{key:?}: {own:?} against {others:?}"))
         })
@@ -146,8 +147,8 @@ impl Answers {
                     let label = items(&series["labels"]).find(|label| label["key"] == name).unwrap();
                     label["value"]["stringValue"].as_str().unwrap()
                 };
-                let (episode, service) =
-                    (label("span.episode").parse().unwrap(), label("resource.service.name"));
+                let episode = label("span.episode").parse().unwrap();
+                let service = label("resource.service.name");
                 let counts = &mut self.content(episode, Signal::Span, service, label("span.user")).traces;
                 let count = series["value"].as_f64().unwrap().round() as usize;
                 if hint.is_empty() {
@@ -180,8 +181,8 @@ impl Answers {
 
     /// The cells that differ in `other`, each with its first difference.
     pub fn differences(&self, other: &Self) -> Vec<(Cell, String)> {
-        let (cells, nothing): (BTreeSet<_>, _) =
-            (self.cells.keys().chain(other.cells.keys()).collect(), Content::default());
+        let cells: BTreeSet<_> = self.cells.keys().chain(other.cells.keys()).collect();
+        let nothing = Content::default();
         let difference = |cell| {
             self.cells.get(cell).unwrap_or(&nothing).difference(other.cells.get(cell).unwrap_or(&nothing))
         };

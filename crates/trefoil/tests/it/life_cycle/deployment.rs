@@ -45,7 +45,8 @@ pub async fn send(
     }
     let response =
         request.header("x-scope-orgid", TENANT).header("accept", "application/json").send().await.unwrap();
-    let (status, text) = (response.status().as_u16(), response.text().await.unwrap());
+    let status = response.status().as_u16();
+    let text = response.text().await.unwrap();
     (status, serde_json::from_str(&text).unwrap_or(Value::String(text)))
 }
 
@@ -90,7 +91,8 @@ impl Deployment {
         // Days decide which blocks are rewritten together, so a seed repeats its history only from the same time of day.
         let until_noon_ns = DAY_NS + DAY_NS / 2 - crate::harness::now_ns() % DAY_NS;
         clock.advance_in_steps(Duration::from_nanos(until_noon_ns as u64), 48 * HOUR).await;
-        let (folder, ports) = (tempfile::tempdir().unwrap(), free_ports::<3>());
+        let folder = tempfile::tempdir().unwrap();
+        let ports = free_ports::<3>();
         let join = ports.map(|port| format!("127.0.0.1:{port}"));
         let node = |at: usize| {
             let node = Server::node(NODE_NAMES[at], "all", &folder.path().join("bucket"), ports[at], &join);

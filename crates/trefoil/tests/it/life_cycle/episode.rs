@@ -162,7 +162,8 @@ pub fn part_of(metrics: &Value, step: usize, is_wanted: impl Fn(&str, &str) -> b
 fn values(shape: Shape, random: &mut Random) -> Vec<Option<Value>> {
     // The scrape at which the reset, the outage or the gap begins.
     let event = 20 + random.below(100) as i64;
-    let (outage, gap) = (event..event + 1 + random.below(12) as i64, event..event + 80);
+    let outage = event..event + 1 + random.below(12) as i64;
+    let gap = event..event + 80;
     let mut counts = [0_u64; 3];
     let point = |scrape: i64| {
         if scrape == event {

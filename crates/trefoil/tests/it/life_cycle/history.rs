@@ -160,7 +160,8 @@ impl History {
             start_ns -= 2 * HOUR_NS;
         }
         let episode = Episode { number: self.model.episodes.len(), start_ns, is_masked: self.has_mask };
-        let (metrics, traces) = (episode.metrics(&mut self.random), episode.traces(&mut self.random));
+        let metrics = episode.metrics(&mut self.random);
+        let traces = episode.traces(&mut self.random);
         self.post("/loki/api/v1/push", &episode.logs()).await;
         if episode.number == 0 {
             let filler = episode.filler(&mut self.random);
@@ -264,8 +265,8 @@ impl History {
     }
 
     async fn pin(&mut self) {
-        let (episode, service) =
-            (self.choose(self.model.episodes.clone()).unwrap(), self.choose(SERVICES.to_vec()).unwrap());
+        let episode = self.choose(self.model.episodes.clone()).unwrap();
+        let service = self.choose(SERVICES.to_vec()).unwrap();
         if self.model.pins.contains_key(&(episode.number, service)) {
             return;
         }
@@ -281,8 +282,8 @@ impl History {
     }
 
     async fn delete(&mut self) {
-        let (signal, user) =
-            (self.choose(Signal::ALL.to_vec()).unwrap(), self.choose(USERS.to_vec()).unwrap());
+        let signal = self.choose(Signal::ALL.to_vec()).unwrap();
+        let user = self.choose(USERS.to_vec()).unwrap();
         let selection = match signal {
             Signal::Line => format!(r#"{{app=~".+"}} |= "user={user}""#),
             Signal::Sample => format!(r#"{{user="{user}"}}"#),

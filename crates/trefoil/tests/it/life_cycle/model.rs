@@ -88,7 +88,8 @@ impl Model {
     /// Checks `answers`, and returns the effects that they show.
     pub fn check(&mut self, answers: &Answers, now_ns: i64) -> BTreeSet<Effect> {
         assert_eq!(answers.dashboards, self.dashboards);
-        let (nothing, mut seen) = (Content::default(), BTreeSet::new());
+        let nothing = Content::default();
+        let mut seen = BTreeSet::new();
         for (cell, state) in &mut self.cells {
             let found = answers.cells.get(cell).unwrap_or(&nothing);
             match state.check(cell, found, now_ns) {

@@ -30,7 +30,7 @@ pub async fn range(
 
 /// The samples of the series of `selector` from `start_ns` to `end_ns`.
 pub async fn samples(server: &Server, selector: &str, start_ns: i64, end_ns: i64) -> Vec<(Value, Points)> {
-    let (query, time) =
-        (format!("{selector}[{}s]", (end_ns - start_ns) / SECOND_NS), (end_ns / SECOND_NS).to_string());
+    let query = format!("{selector}[{}s]", (end_ns - start_ns) / SECOND_NS);
+    let time = (end_ns / SECOND_NS).to_string();
     series(&get(server, "/prometheus/api/v1/query", &[("query", &query), ("time", &time)]).await)
 }

@@ -19,7 +19,8 @@ pub struct Call {
 
 impl Call {
     pub fn new(method: Method, path: &str) -> Self {
-        let (path, content_type) = (path.to_owned(), "application/json");
+        let path = path.to_owned();
+        let content_type = "application/json";
         Self { method, path, parameters: Vec::new(), content_type, body: Vec::new() }
     }
 

@@ -29,8 +29,8 @@ pub struct Installation {
 impl Installation {
     pub async fn start() -> Self {
         let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
-        let (webhook_url, notifications) =
-            (format!("http://{}", listener.local_addr().unwrap()), Inbox::default());
+        let webhook_url = format!("http://{}", listener.local_addr().unwrap());
+        let notifications = Inbox::default();
         let webhook = axum::Router::new().route("/{outcome}", axum::routing::post(receive));
         tokio::spawn(axum::serve(listener, webhook.with_state(notifications.clone())).into_future());
         let mut server = configured_server();
@@ -149,7 +149,8 @@ pub fn personal_data() -> Value {
 
 /// Paths below `root` with their content.
 fn stored_files(root: &Path) -> Vec<(PathBuf, Vec<u8>)> {
-    let (mut unvisited, mut files) = (Vec::from(STORAGE.map(|folder| root.join(folder))), Vec::new());
+    let mut unvisited = Vec::from(STORAGE.map(|folder| root.join(folder)));
+    let mut files = Vec::new();
     while let Some(path) = unvisited.pop() {
         unvisited.extend(path.read_dir().into_iter().flatten().map(|entry| entry.unwrap().path()));
         // A folder has no content, and a file may be gone since it was listed.

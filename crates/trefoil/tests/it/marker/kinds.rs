@@ -56,7 +56,8 @@ fn copied(calls: impl Into<Vec<Call>>, copied: &'static [&'static str]) -> Use {
 
 /// A new kind needs an arm here. One without places must say why no place shows a marker.
 pub fn use_of(kind: StateKind, markers: &Markers, webhook_url: &str) -> Use {
-    let (text, typed_id) = (&markers.written_into(kind), &markers.typed_id);
+    let text = &markers.written_into(kind);
+    let typed_id = &markers.typed_id;
     match kind {
         StateKind::RuleGroups => {
             written(rule_groups(text), &["route /loki/api/v1/rules", "route /config/v1/rules"])
@@ -141,7 +142,8 @@ pub async fn use_all(administrator: &Caller, member: &Caller, markers: &Markers,
 async fn run_slow_query(member: &Caller, id: &str) {
     for doublings in 0..10_i32 {
         // A subquery has at most a million steps, so further work needs several.
-        let (range_s, count) = (20 << doublings.min(5), 1 << (doublings - doublings.min(5)));
+        let range_s = 20 << doublings.min(5);
+        let count = 1 << (doublings - doublings.min(5));
         let term = |number: i32| {
             format!(r#"count_over_time((logins{{user="{id}"}} or vector(1))[{}s:1ms])"#, range_s + number)
         };

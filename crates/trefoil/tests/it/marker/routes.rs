@@ -78,7 +78,8 @@ impl Table {
 
 /// Each route with GET, and each route with POST that needs only the permission to read.
 fn reading_routes() -> BTreeMap<String, Method> {
-    let (mut routes, mut admits_readers) = (BTreeMap::new(), false);
+    let mut routes = BTreeMap::new();
+    let mut admits_readers = false;
     for row in rows(ACCESS) {
         if row.starts_with('[') {
             admits_readers = row.contains("read-token") && !row.contains("anonymous");
@@ -126,14 +127,16 @@ pub struct Reader {
 impl Reader {
     /// Asks each handler under one of its paths. All of them have the same data, so that is enough for a caller who may see it all.
     pub fn unrestricted(administrator: &Caller) -> Self {
-        let (mut reader, all) = (Self::restricted(administrator, administrator), reading_routes());
+        let mut reader = Self::restricted(administrator, administrator);
+        let all = reading_routes();
         reader.routes.retain(|route, _| !is_alias(route, &all));
         reader
     }
 
     /// Asks every route, because any path could lack the restriction of `caller`.
     pub fn restricted(caller: &Caller, sender: &Caller) -> Self {
-        let (caller, sender) = (caller.clone(), sender.clone());
+        let caller = caller.clone();
+        let sender = sender.clone();
         Self {
             caller,
             sender,
@@ -154,8 +157,8 @@ impl Reader {
             if is_among(&self.table.skipped) {
                 continue;
             }
-            let (mut has_succeeded, mut error) =
-                (false, "no request has values for its variables".to_owned());
+            let mut has_succeeded = false;
+            let mut error = "no request has values for its variables".to_owned();
             for call in self.calls(&route, &method) {
                 let (status, body) = if route.ends_with("/tail") {
                     self.tail(&call).await
@@ -187,7 +190,8 @@ impl Reader {
 
     fn calls(&self, route: &str, method: &Method) -> Vec<Call> {
         let mut requests = self.table.requests_for(route);
-        let (start_ns, end_ns) = (now_ns() - 3 * HOUR_NS, now_ns() + SECOND_NS);
+        let start_ns = now_ns() - 3 * HOUR_NS;
+        let end_ns = now_ns() + SECOND_NS;
         let [start, end] = [start_ns, end_ns].map(model::time::rfc3339);
         let times = [("$start", start), ("$end", end), ("$unix_ms_start", (start_ns / MS_NS).to_string())]
             .map(|(variable, time)| (variable, BTreeSet::from([time])));
@@ -209,7 +213,8 @@ impl Reader {
 
     /// The frames of a tail up to a line that is pushed for this purpose, because a tail has no end of its own.
     async fn tail(&self, call: &Call) -> (u16, Vec<u8>) {
-        let (time, mut frames) = (now_ns().to_string(), String::new());
+        let time = now_ns().to_string();
+        let mut frames = String::new();
         let stream =
             json!({"stream": {"app": "tail"}, "values": [[time, format!("end of the tail {time}")]]});
         self.sender.text(&Call::post("/loki/api/v1/push", &json!({"streams": [stream]}))).await;
@@ -239,7 +244,8 @@ fn call(route: &str, method: &Method, request: &Parameters) -> Call {
 }
 
 fn remote_read_of_all() -> Vec<u8> {
-    let (mut request, is_regex) = (Vec::new(), 2);
+    let mut request = Vec::new();
+    let is_regex = 2;
     put_message(&mut request, 1, |query| {
         put_varint(query, 1, ((now_ns() - 3 * HOUR_NS) / MS_NS) as u64);
         put_varint(query, 2, (now_ns() / MS_NS) as u64);
@@ -289,7 +295,8 @@ pub async fn export_of(caller: &Caller, signal: &str, query: &str) -> Vec<u8> {
 
 #[test]
 fn each_row_of_the_table_is_for_a_route() {
-    let (table, routes) = (Table::read(), reading_routes());
+    let table = Table::read();
+    let routes = reading_routes();
     let ends = table.requests.keys().chain(&table.skipped).chain(&table.failing);
     let unused: Vec<_> = ends.filter(|end| !routes.keys().any(|route| route.ends_with(*end))).collect();
     assert!(unused.is_empty(), "no route ends with {unused:?}");

@@ -48,7 +48,8 @@ impl Customer {
 
     /// Each stream has the id in another part of its lines.
     fn streams(&self, times_ns: &[i64]) -> Vec<Value> {
-        let (id, email) = (&self.id, self.email());
+        let id = &self.id;
+        let email = self.email();
         let exception = format!(
             "ERROR java.lang.IllegalStateException: payment failed for user={id} mail={email}\n\
              \tat shop.Checkout.pay(Checkout.java:7)"
@@ -83,7 +84,8 @@ impl Customer {
 
     /// A gauge, and a counter whose deltas the server adds up.
     fn metrics(&self) -> Value {
-        let (time, email) = ((now_ns() - SECOND_NS).to_string(), self.email());
+        let time = (now_ns() - SECOND_NS).to_string();
+        let email = self.email();
         let exemplar = json!({
             "timeUnixNano": time, "asDouble": 1, "traceId": self.trace_id(0),
             "filteredAttributes": attributes(&[("user", &self.id), ("mail", &email)]),
@@ -97,7 +99,9 @@ impl Customer {
 
     /// A request to the shop, its call of the bank, and the bank's part of that call.
     fn trace(&self, failure: i64, start_ns: i64) -> Vec<Value> {
-        let (server, client, email) = (2, 3, self.email());
+        let server = 2;
+        let client = 3;
+        let email = self.email();
         let message = format!("payment failed for user={} mail={email}", self.id);
         let exception = attributes(&[("exception.type", "PaymentError"), ("exception.message", &message)]);
         let span = |(parent, (service, kind)): (usize, (&str, i32))| {

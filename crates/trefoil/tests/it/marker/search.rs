@@ -27,7 +27,8 @@ impl Contents {
 
     /// The places that have `marker`, each with an excerpt.
     pub fn places_with(&self, marker: &str) -> BTreeMap<&str, String> {
-        let (spellings, mut places) = (spellings(marker), BTreeMap::new());
+        let spellings = spellings(marker);
+        let mut places = BTreeMap::new();
         let finders: Vec<_> = spellings.iter().map(memmem::Finder::new).collect();
         for (place, bytes) in &self.0 {
             if let Some(start) = finders.iter().find_map(|finder| finder.find(bytes)) {
@@ -64,7 +65,8 @@ pub fn is_match(pattern: &str, place: &str) -> bool {
 
 #[test]
 fn a_marker_is_found_under_every_encoding() {
-    let (marker, mut contents) = ("wantedmarker", Contents::default());
+    let marker = "wantedmarker";
+    let mut contents = Contents::default();
     for before in ["", "a", "ab"] {
         let text = format!("{before}\"user\": \"{marker}\"").repeat(20);
         let url = reqwest::Url::parse_with_params("http://host/", [("query", &text)]).unwrap();

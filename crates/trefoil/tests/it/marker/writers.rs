@@ -148,7 +148,8 @@ async fn write_all_kinds(nodes: &[&Server], rounds: usize) {
     let administrators = nodes.iter().map(|node| Caller::administrator(node, TENANT));
     // One person can have only 50 personal tokens.
     let callers: Vec<_> = administrators.flat_map(|caller| [caller.as_person("deputy"), caller]).collect();
-    let (writes, mut problems) = (prepare(&callers[0], CLIENTS * rounds).await, Vec::new());
+    let writes = prepare(&callers[0], CLIENTS * rounds).await;
+    let mut problems = Vec::new();
     for kind in StateKind::ALL {
         for (request, proof) in ways_to_write(*kind) {
             let send =
@@ -217,7 +218,8 @@ fn nodes<const COUNT: usize>(names: [&str; COUNT], bucket: &std::path::Path) -> 
 
 #[tokio::test]
 async fn twenty_clients_of_one_server_write_each_kind_at_once() {
-    let (_clock, bucket) = (TestClock::start(), tempfile::tempdir().unwrap());
+    let _clock = TestClock::start();
+    let bucket = tempfile::tempdir().unwrap();
     let [mut server] = nodes(["a"], bucket.path());
     server.start().await;
     write_all_kinds(&[&server], testkit::campaign(1, 3)).await;
@@ -225,7 +227,8 @@ async fn twenty_clients_of_one_server_write_each_kind_at_once() {
 
 #[tokio::test]
 async fn twenty_clients_of_three_nodes_write_each_kind_at_once() {
-    let (_clock, bucket) = (TestClock::start(), tempfile::tempdir().unwrap());
+    let _clock = TestClock::start();
+    let bucket = tempfile::tempdir().unwrap();
     let [mut a, mut b, mut c] = nodes(["a", "b", "c"], bucket.path());
     tokio::join!(a.start(), b.start(), c.start());
     for node in [&a, &b, &c] {

@@ -20,7 +20,8 @@ impl Answer {
     /// Sends `request`, and returns an error unless its status is 200.
     pub async fn of(request: reqwest::RequestBuilder) -> Result<Self, String> {
         let response = request.send().await.map_err(|error| error.to_string())?;
-        let (status, text) = (response.status(), response.text().await.map_err(|error| error.to_string())?);
+        let status = response.status();
+        let text = response.text().await.map_err(|error| error.to_string())?;
         if status != 200 {
             return Err(format!("{status}: {:.300}", text.trim()));
         }
@@ -58,7 +59,8 @@ impl Answer {
     }
 
     fn objects(&self) -> Vec<&Value> {
-        let (mut objects, mut unvisited) = (Vec::new(), vec![&self.json]);
+        let mut objects = Vec::new();
+        let mut unvisited = vec![&self.json];
         while let Some(value) = unvisited.pop() {
             unvisited.extend(value.as_array().into_iter().flatten());
             if let Some(fields) = value.as_object() {

@@ -24,7 +24,8 @@ pub async fn push_and_check(server: &Server, company: &Company, clock: &TestCloc
     // Queries no longer find the span metrics of the history then.
     let time_s = company.end_s + HOUR_S;
     advance_to(clock, time_s).await;
-    let (sender, mut problems) = (Sender::new(&server.url(), false).unwrap(), Vec::new());
+    let sender = Sender::new(&server.url(), false).unwrap();
+    let mut problems = Vec::new();
     let company = &with_all_metrics(company);
     for push in company.present(time_s) {
         problems.extend(sender.send(push).await.err().map(|error| error.to_string()));

@@ -76,7 +76,8 @@ fn without_alias(path: &str) -> String {
 
 /// The paths that need the permission to read, and no other.
 fn reading_routes() -> BTreeSet<String> {
-    let (mut routes, mut is_reading) = (BTreeSet::new(), false);
+    let mut routes = BTreeSet::new();
+    let mut is_reading = false;
     for row in rows(ACCESS) {
         if row.starts_with('[') {
             is_reading = row.contains("read-token") && !row.contains("no-role");
@@ -89,9 +90,11 @@ fn reading_routes() -> BTreeSet<String> {
 
 #[test]
 fn every_reading_endpoint_has_a_question() {
-    let ((questions, exempt), routes) = (table(), reading_routes());
+    let (questions, exempt) = table();
+    let routes = reading_routes();
     let is_of = |route: &str, path: &str| {
-        let (route, path): (Vec<_>, Vec<_>) = (route.split('/').collect(), path.split('/').collect());
+        let route: Vec<_> = route.split('/').collect();
+        let path: Vec<_> = path.split('/').collect();
         route.len() == path.len()
             && route.iter().zip(path).all(|(part, own)| *part == own || part.starts_with('{'))
     };
@@ -106,8 +109,10 @@ fn every_reading_endpoint_has_a_question() {
 
 /// Returns the errors and the undeclared cuts. The declared ones are printed.
 pub async fn ask_all(server: &Server, company: &Company) -> Vec<String> {
-    let (facts, mut problems) = (Facts::new(company), Vec::new());
-    let (trace, (error_id, error_age_s)) = (facts.newest_trace(), newest_error(server, company).await);
+    let facts = Facts::new(company);
+    let mut problems = Vec::new();
+    let trace = facts.newest_trace();
+    let (error_id, error_age_s) = newest_error(server, company).await;
     let names = [
         ("$trace", format!("{:032x}", trace.id)),
         ("$service", service_name(trace.service)),

@@ -17,10 +17,11 @@ async fn default_limits(server: &Server) -> Limits {
 
 /// The section `limits_config` for `company`. A limit that is turned off stays so.
 pub async fn section(server: &Server, company: &Company) -> String {
-    let (own, reference) =
-        (super::present::with_all_metrics(company), Company::new(Scale::reference(), SEED, company.end_s));
+    let own = super::present::with_all_metrics(company);
+    let reference = Company::new(Scale::reference(), SEED, company.end_s);
     let share = |measure: fn(&Company) -> usize| measure(&own) as f64 / measure(&reference) as f64;
-    let (streams, series) = (share(Company::active_streams), share(Company::active_series));
+    let streams = share(Company::active_streams);
+    let series = share(Company::active_series);
     let line_bytes = own.line_bytes_per_day() as f64 / REFERENCE_LINE_BYTES_PER_DAY as f64;
     let defaults = default_limits(server).await;
     let limits = [

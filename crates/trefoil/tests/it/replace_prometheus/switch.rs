@@ -55,7 +55,8 @@ fn copy_golden(data: &Path) {
 
 /// Makes the import of `block` last for ever, because nobody writes to the pipe that is its index. Returns the way back.
 fn stall(block: &Path) -> impl FnOnce() + use<> {
-    let (path, index) = (block.join("index"), fs::read(block.join("index")).unwrap());
+    let path = block.join("index");
+    let index = fs::read(block.join("index")).unwrap();
     fs::remove_file(&path).unwrap();
     run(Command::new("mkfifo").arg(&path));
     move || {
@@ -81,7 +82,8 @@ async fn count_of_block(server: &Server) -> String {
 async fn the_import_says_what_is_missing_resumes_and_changes_no_file() {
     let (mut server, data) = replacement("scrape_configs: []", &["--storage.tsdb.retention.time=100y"]);
     copy_golden(&data);
-    let (before, block) = (files(&data), data.join(BLOCK));
+    let before = files(&data);
+    let block = data.join(BLOCK);
     let release = stall(&block);
     server.start().await;
     wait_for("the WAL comes first", async || server.log_tail().contains("imported a part")).await;
@@ -236,7 +238,8 @@ async fn a_switch_with_a_long_import_a_kill_and_a_rollback_notifies_nobody() {
     );
     let (mut server, data) = replacement(&config, &["-config.from=prometheus", RESEND_DELAY]);
     fs::write(server.dir().join("rules.yml"), RULES).unwrap();
-    let (block, url) = (write_history(server.dir(), &data), server.url());
+    let block = write_history(server.dir(), &data);
+    let url = server.url();
     let (_alertmanager, notified) = alertmanager(server.dir(), port).await;
     let notified = || notified.lock().unwrap().clone();
     let mut old = prometheus(server.dir(), server.http_port, &[RESEND_DELAY]);

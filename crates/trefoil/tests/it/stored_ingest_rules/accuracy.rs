@@ -38,7 +38,8 @@ fn attribute(key: &str, value: &str) -> Value {
 /// Path and body of the push with a quarter of the day. Traffic rises over the day, and health checks do not.
 fn push_of(signal: &str, start_ns: i64, quarter: u64) -> (&'static str, String) {
     let streams = (0..12u64).map(|stream| {
-        let (app, pod) = (APPS[stream as usize % 3], (stream / 3).to_string());
+        let app = APPS[stream as usize % 3];
+        let pod = (stream / 3).to_string();
         let count = (2 + quarter) * (30 - 8 * (stream % 3));
         let rows = (0..count).map(move |at| {
             let number = (quarter * 12 + stream) * 1000 + at;
@@ -59,7 +60,8 @@ fn push_of(signal: &str, start_ns: i64, quarter: u64) -> (&'static str, String) 
                 }),
             }
         });
-        let (items, name) = (Value::from_iter(items), format!("metric_{}", stream % 3));
+        let items = Value::from_iter(items);
+        let name = format!("metric_{}", stream % 3);
         match signal {
             "logs" => json!({"stream": {"app": app, "pod": pod}, "values": items}),
             "metrics" => json!({"resource": resource, "scopeMetrics": [{"metrics": [{"name": name, "gauge": {"dataPoints": items}}]}]}),
@@ -125,10 +127,8 @@ async fn predicted_savings_are_within_a_tenth_of_the_real_ones() {
         let without_rule = stored(&plain, signal, &range).await;
         assert_eq!(without_rule[0], 3696.0);
         for (at, keys) in rules.iter().enumerate() {
-            let (rule, ruled) = (
-                format!("{{name: rule, signal: {signal}, {keys}}}"),
-                server.member_of(&format!("{signal}-{at}")).await,
-            );
+            let rule = format!("{{name: rule, signal: {signal}, {keys}}}");
+            let ruled = server.member_of(&format!("{signal}-{at}")).await;
             expect(200, &ruled, Method::POST, RULES, &rule).await;
             push(&ruled, &pushes).await;
             let with_rule = stored(&ruled, signal, &range).await;

@@ -57,7 +57,8 @@ async fn a_binding_holds_only_in_its_folders() {
 #[tokio::test(flavor = "multi_thread")]
 async fn people_who_read_more_than_they_edit_see_their_marks() {
     let (url, _bodies) = webhook().await;
-    let (server, path) = (server(&url, BINDINGS).await, "/trefoil/api/v1/findings/expected");
+    let server = server(&url, BINDINGS).await;
+    let path = "/trefoil/api/v1/findings/expected";
     member(&server, "shop,viewer").expect(204, Method::PUT, &format!("{path}/slow"), Value::Null).await;
     for (groups, count) in [("shop,viewer", 1), ("shop", 1), ("viewer", 0), ("bank,viewer", 0)] {
         let marks = member(&server, groups).get(path).await;
@@ -118,7 +119,8 @@ async fn hidden_fields_of_another_binding_do_not_withhold_own_rules_and_silences
 async fn an_enabled_alert_of_an_integration_hides_what_its_author_cannot_read() {
     let (url, _bodies) = webhook().await;
     let server = server(&url, BINDINGS).await;
-    let (caller, body) = (member(&server, "editor,masked"), json!({"alerts": [{"name": "RedisDown"}]}));
+    let caller = member(&server, "editor,masked");
+    let body = json!({"alerts": [{"name": "RedisDown"}]});
     caller.expect(204, Method::PUT, "/trefoil/api/v1/integrations/redis/alerts", body).await;
     assert_eq!(caller.get(STATES).await["data"]["groups"][0]["owner"]["hidden"], json!(["customers"]));
 }

@@ -34,7 +34,8 @@ impl Traffic for Lines {
         let mut found = HashMap::new();
         for (writer, stream) in streams(expected) {
             let query = format!("{{app=\"crash\",writer=\"{writer}\",stream=\"{stream}\"}}");
-            let (mut start_ns, end_ns) = (begin_ns, begin_ns + 3 * HOUR_NS);
+            let mut start_ns = begin_ns;
+            let end_ns = begin_ns + 3 * HOUR_NS;
             // The next page begins at the last timestamp of a page, so its rows are returned again.
             let mut overlap = HashSet::new();
             loop {

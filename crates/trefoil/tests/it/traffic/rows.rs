@@ -25,7 +25,8 @@ impl Row {
 
     /// Timestamp in whole milliseconds. It is unique for each writer.
     pub fn ts_ns(self, begin_ns: i64) -> i64 {
-        let (part, place) = (self.number / SHUFFLED_ROWS, self.number % SHUFFLED_ROWS);
+        let part = self.number / SHUFFLED_ROWS;
+        let place = self.number % SHUFFLED_ROWS;
         begin_ns + (part * SHUFFLED_ROWS + place * 7919 % SHUFFLED_ROWS) as i64 * STEP_NS
     }
 }

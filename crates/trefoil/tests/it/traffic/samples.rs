@@ -14,7 +14,8 @@ pub struct Samples;
 impl Traffic for Samples {
     fn push(self, rows: &[Row], begin_ns: i64) -> Request {
         request(rows.iter().map(|row| {
-            let (writer, stream) = (row.writer.to_string(), row.stream().to_string());
+            let writer = row.writer.to_string();
+            let stream = row.stream().to_string();
             let labels = [("__name__", "crash_rows"), ("stream", &stream), ("writer", &writer)];
             series(&labels, row.number as f64, row.ts_ns(begin_ns))
         }))

@@ -22,8 +22,8 @@ unsafe extern "C" fn recv(descriptor: RawFd, buffer: *mut u8, length: usize, fla
     if !sockets.contains(descriptor) {
         return unsafe { real!(read(descriptor, buffer, length)) };
     }
-    let (buffer, is_peek) =
-        (unsafe { slice::from_raw_parts_mut(buffer, length) }, flags & libc::MSG_PEEK != 0);
+    let buffer = unsafe { slice::from_raw_parts_mut(buffer, length) };
+    let is_peek = flags & libc::MSG_PEEK != 0;
     let count = sockets.connection(descriptor).and_then(|connection| connection.read(buffer, is_peek));
     count.map_or_else(fail, |count| count as isize)
 }

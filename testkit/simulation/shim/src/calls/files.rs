@@ -85,7 +85,8 @@ extern "C" fn fdatasync(descriptor: RawFd) -> c_int {
 unsafe extern "C" fn statvfs64(path: *const c_char, disk: *mut libc::statvfs64) -> c_int {
     let result = unsafe { real!(statvfs64(path, disk)) };
     if result == 0 {
-        let (disk, free_blocks) = (unsafe { &mut *disk }, kernel().free_bytes / BLOCK_BYTES);
+        let disk = unsafe { &mut *disk };
+        let free_blocks = kernel().free_bytes / BLOCK_BYTES;
         (disk.f_bsize, disk.f_frsize, disk.f_blocks) = (BLOCK_BYTES, BLOCK_BYTES, DISK_BYTES / BLOCK_BYTES);
         (disk.f_bfree, disk.f_bavail) = (free_blocks, free_blocks);
     }

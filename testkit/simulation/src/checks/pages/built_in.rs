@@ -39,7 +39,8 @@ impl BuiltIn {
 
     /// Whether a fault in `recent` can have raised an alert that arrives at its end.
     pub fn has_cause(self, history: &History, recent: Range<Second>) -> bool {
-        let (now, mut time) = (recent.end, recent.clone());
+        let now = recent.end;
+        let mut time = recent.clone();
         if matches!(self, Self::NodeMissing | Self::Bucket | Self::Health) {
             time.start = time.start.saturating_sub(HEALTH_VALID_S);
         }

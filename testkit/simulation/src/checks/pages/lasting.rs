@@ -21,7 +21,8 @@ pub struct Page {
 
 /// `pages` are sorted by time.
 pub fn check(history: &History, fault: &Fault, pages: &[Page]) -> Option<Violation> {
-    let (kinds, deadline) = (alerts_of(history, fault)?, fault.time.start + DEADLINE_S);
+    let kinds = alerts_of(history, fault)?;
+    let deadline = fault.time.start + DEADLINE_S;
     if fault.time.end < deadline || !is_undisturbed(history, fault, deadline) {
         return None;
     }

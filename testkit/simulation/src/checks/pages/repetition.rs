@@ -27,7 +27,8 @@ pub struct Delivery {
 impl Delivery {
     /// Notes a message that arrives at the end of `recent`. Returns false if it is a copy that no fault in `recent` excuses.
     pub fn accept(&mut self, history: &History, alerts: String, recent: Range<Second>) -> bool {
-        let (previous, now) = (std::mem::replace(&mut self.time, recent.end), recent.end);
+        let previous = std::mem::replace(&mut self.time, recent.end);
+        let now = recent.end;
         let age_s = now - previous + history.slept_s(now) - history.slept_s(previous);
         if alerts != self.alerts || age_s >= REPEAT_INTERVAL_S {
             *self = Self { alerts, time: now, excused: BTreeMap::new() };

@@ -139,7 +139,8 @@ fn a_fault_of_ten_minutes_is_paged_by_name_until_it_ends() {
         let fault = Fault { time: 100..end, kind: FaultKind::Node(NodeId(node), KILL) };
         verdicts_of(Receivers::check_lasting_faults, history(3, 2 * END..3 * END, &[fault]), messages)
     };
-    let (page, end) = (|time| (time, MISSING, "firing"), |time| (time, MISSING, "resolved"));
+    let page = |time| (time, MISSING, "firing");
+    let end = |time| (time, MISSING, "resolved");
     assert_eq!(dead(0, 800, &[page(350), end(1100)]), NONE);
     assert_eq!(dead(0, 600, &[]), NONE);
     assert_eq!(dead(0, 800, &[page(710)]), ["MissedPage at 700"]);

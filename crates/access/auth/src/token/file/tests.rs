@@ -5,7 +5,8 @@ use std::os::unix::fs::PermissionsExt as _;
 #[test]
 fn the_first_token_creates_the_directory_and_a_file_that_the_server_can_read() {
     let dir = tempfile::tempdir().unwrap();
-    let (file, token) = (TokenFile::new(dir.path().join("data/access/tokens.json")), token("a").1);
+    let file = TokenFile::new(dir.path().join("data/access/tokens.json"));
+    let token = token("a").1;
     assert!(file.read().unwrap().is_empty());
     file.add(token.clone()).unwrap();
     assert_eq!(file.read().unwrap(), [token]);
@@ -23,8 +24,8 @@ fn a_change_locks_the_directory_of_the_file() {
 #[test]
 fn revoking_removes_only_the_named_tokens() {
     let dir = tempfile::tempdir().unwrap();
-    let (file, tokens) =
-        (TokenFile::new(dir.path().join("tokens.json")), ["a", "b"].map(|name| token(name).1));
+    let file = TokenFile::new(dir.path().join("tokens.json"));
+    let tokens = ["a", "b"].map(|name| token(name).1);
     tokens.iter().for_each(|token| file.add(token.clone()).unwrap());
     assert_eq!(file.revoke(&["a".into(), "c".into()]).unwrap(), ["c"]);
     assert_eq!(file.read().unwrap(), tokens[1..]);

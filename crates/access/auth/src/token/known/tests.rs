@@ -34,7 +34,8 @@ fn each_valid_token_is_listed_once_with_its_source() {
 fn the_tenancy_follows_every_change_of_the_accepted_tokens() {
     let [shop, till] =
         ["shop", "till"].map(|id| Token::create(request(id, &[id], &[Permission::Push]), 0).unwrap().1);
-    let (mut known, tenancy) = (KnownTokens::default(), Tenancy::default());
+    let mut known = KnownTokens::default();
+    let tenancy = Tenancy::default();
     known.set_file(file(&[&shop, &till]));
     known.set_tenancy(tenancy.clone());
     assert!(tenancy.has_several());

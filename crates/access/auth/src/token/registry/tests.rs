@@ -45,7 +45,8 @@ fn credentials_are_read_from_the_schemes_of_all_clients() {
 
 #[tokio::test(start_paused = true)]
 async fn tokens_are_charged_on_every_node_and_rejected_beyond_the_memory_limit() {
-    let (dir, bucket) = (tempfile::tempdir().unwrap(), Bucket::memory());
+    let dir = tempfile::tempdir().unwrap();
+    let bucket = Bucket::memory();
     let limited = Quotas::new(Limits::default().fixed(), 16 << 10, Clock::manual(0), Default::default());
     let quotas = [limited, Quotas::default()];
     let [own, other] = quotas.clone().map(|quotas| open(dir.path(), &bucket).with_quotas(quotas));
@@ -62,8 +63,10 @@ async fn tokens_are_charged_on_every_node_and_rejected_beyond_the_memory_limit()
 
 #[tokio::test(start_paused = true)]
 async fn unknown_tokens_cause_at_most_one_read_in_a_second() {
-    let (dir, bucket) = (tempfile::tempdir().unwrap(), Bucket::memory());
-    let (registry, began) = (node(dir.path(), &bucket, "a").await, Instant::now());
+    let dir = tempfile::tempdir().unwrap();
+    let bucket = Bucket::memory();
+    let registry = node(dir.path(), &bucket, "a").await;
+    let began = Instant::now();
     for reads in 0..3 {
         assert_eq!(status_at(&registry, "trefoil_0").await, 401);
         assert_eq!(began.elapsed(), reads * LOOK_INTERVAL);
@@ -77,7 +80,8 @@ async fn unknown_tokens_cause_at_most_one_read_in_a_second() {
 
 #[tokio::test(start_paused = true)]
 async fn an_expired_token_is_rejected_without_asking_the_bucket() {
-    let (dir, bucket) = (tempfile::tempdir().unwrap(), Bucket::memory());
+    let dir = tempfile::tempdir().unwrap();
+    let bucket = Bucket::memory();
     let (secret, token) = Token::create(TokenRequest { expires_ns: Some(1), ..reader("old") }, 0).unwrap();
     TokenFile::new(config(dir.path()).token_file()).add(token).unwrap();
     let registry = node(dir.path(), &bucket, "a").await;
@@ -113,7 +117,8 @@ fn a_running_request_goes_on_only_while_its_token_has_lost_nothing() {
 
 #[test]
 fn hashes_in_the_file_have_64_hexadecimal_digits_of_either_case() {
-    let (registry, (secret, token)) = (TokenRegistry::default(), token("a"));
+    let registry = TokenRegistry::default();
+    let (secret, token) = token("a");
     let set_hash = |sha256| registry.set_file(vec![Token { sha256, ..token.clone() }]);
     set_hash(token.sha256.to_uppercase()).unwrap();
     assert!(set_hash("a".repeat(63)).is_err() && set_hash("g".repeat(64)).is_err());
@@ -162,7 +167,8 @@ impl Append for Entries {
 
 #[tokio::test(start_paused = true)]
 async fn wrong_tokens_and_changes_of_the_file_are_audited() {
-    let (dir, entries) = (tempfile::tempdir().unwrap(), Arc::new(Entries::default()));
+    let dir = tempfile::tempdir().unwrap();
+    let entries = Arc::new(Entries::default());
     let audit = AuditLog::new(entries.clone(), Tenant::single(), Clock::manual(0), None);
     let file = TokenFile::new(config(dir.path()).token_file());
     file.add(token("kept").1).unwrap();
@@ -186,7 +192,8 @@ async fn wrong_tokens_and_changes_of_the_file_are_audited() {
 
 #[tokio::test(start_paused = true)]
 async fn the_first_tenant_stays_the_main_one_after_the_start() {
-    let (dir, tenancy) = (tempfile::tempdir().unwrap(), Tenancy::default());
+    let dir = tempfile::tempdir().unwrap();
+    let tenancy = Tenancy::default();
     let registry = open(dir.path(), &Bucket::memory()).with_tenancy(tenancy.clone());
     registry.start().await;
     for id in ["shop", "bank"] {

@@ -44,7 +44,8 @@ fn the_memory_estimate_follows_the_size_of_each_part() {
 
 #[test]
 fn counts_and_indexes_follow_the_edits() {
-    let ([a, ab], mut entries) = (["a", "ab"].map(|name| token(name).1), SharedEntries::default());
+    let [a, ab] = ["a", "ab"].map(|name| token(name).1);
+    let mut entries = SharedEntries::default();
     let [first, replaced, other] = [entry(&a, &[], false), entry(&a, &["x"], true), entry(&ab, &[], false)];
     [&first, &other, &replaced].into_iter().for_each(|entry| entries.apply(Edit::Set(entry.clone())));
     assert_eq!(
@@ -92,7 +93,8 @@ fn a_revoked_token_is_remembered_only_if_a_file_could_bring_it_back() {
         (Some(entry(&a, &["other"], false)), None, Some(entry(&a, &["other"], true))),
         (None, Some(&a), Some(entry(&a, &[], true))),
     ] {
-        let (file, expected) = (file(in_file), Vec::from_iter(expected));
+        let file = file(in_file);
+        let expected = Vec::from_iter(expected);
         assert_eq!(after(before.clone(), |entries| entries.revoke("a", &file)), expected);
         assert_eq!(after(before.clone(), |entries| entries.revoke_tenant(&a.tenants[0], &file).0), expected);
         assert_eq!(after(before.clone(), |entries| entries.revoke("b", &file)), Vec::from_iter(before));

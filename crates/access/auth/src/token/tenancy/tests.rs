@@ -34,7 +34,8 @@ fn the_setting_tokens_passwords_and_bindings_count_together() {
         (required("basic_auth_users: {ann: hash}"), &[&["a"]], true),
     ];
     for (text, tokens, expected) in cases {
-        let (mut config, directory) = (config(&text), tempfile::tempdir().unwrap());
+        let mut config = config(&text);
+        let directory = tempfile::tempdir().unwrap();
         config.common.path_prefix = directory.path().display().to_string();
         tokens.iter().for_each(|ids| TokenFile::new(config.token_file()).add(token(ids)).unwrap());
         assert_eq!(Tenancy::open(&config).has_several(), expected, "{text} {tokens:?}");
@@ -43,7 +44,8 @@ fn the_setting_tokens_passwords_and_bindings_count_together() {
 
 #[test]
 fn a_later_tenant_never_becomes_the_main_one() {
-    let (tenancy, mut counts) = (Tenancy::default(), TokenCounts::default());
+    let tenancy = Tenancy::default();
+    let mut counts = TokenCounts::default();
     tenancy.start();
     let mut change = |change: fn(&mut TokenCounts, &Token), id: &str| {
         change(&mut counts, &token(&[id]));
@@ -60,7 +62,8 @@ fn a_later_tenant_never_becomes_the_main_one() {
 
 #[test]
 fn no_tenant_is_the_main_one_if_the_stored_tokens_add_a_second_before_the_start() {
-    let (tenancy, mut counts) = (Tenancy::default(), TokenCounts::default());
+    let tenancy = Tenancy::default();
+    let mut counts = TokenCounts::default();
     for id in ["billing", "shop"] {
         counts.add(&token(&[id]));
         tenancy.set_tokens(&counts);
@@ -79,11 +82,9 @@ fn settings_for_one_tenant_and_a_second_tenant_exclude_each_other() {
             "ruler.remote_write",
         ),
     ] {
-        let (config, tenancy, mut counts) = (
-            config(&format!("trefoil: {{require_token: true}}\n{text}")),
-            Tenancy::default(),
-            TokenCounts::default(),
-        );
+        let config = config(&format!("trefoil: {{require_token: true}}\n{text}"));
+        let tenancy = Tenancy::default();
+        let mut counts = TokenCounts::default();
         counts.add(&token(&["a"]));
         tenancy.set_tokens(&counts);
         tenancy.check_settings(&config).unwrap();
@@ -101,7 +102,8 @@ fn settings_for_one_tenant_and_a_second_tenant_exclude_each_other() {
 
 #[test]
 fn a_tenant_counts_until_its_last_writing_token_is_removed() {
-    let (tenancy, mut counts) = (Tenancy::default(), TokenCounts::default());
+    let tenancy = Tenancy::default();
+    let mut counts = TokenCounts::default();
     let of_rules = Token::create(request(&["b"], Permission::Rules), 0).unwrap().1;
     let reading = Token::create(request(&["b"], Permission::Read), 0).unwrap().1;
     for token in [&token(&["a"]), &token(&["b"]), &token(&["b"]), &of_rules, &reading] {
@@ -127,7 +129,8 @@ fn only_the_token_that_adds_the_second_tenant_gets_a_warning() {
         (required.to_owned(), &["a", "c"], false),
         ("trefoil: {require_token: false}".to_owned(), &["a"], false),
     ] {
-        let (tenancy, mut counts) = (Tenancy::default(), TokenCounts::default());
+        let tenancy = Tenancy::default();
+        let mut counts = TokenCounts::default();
         counts.add(&token(present));
         tenancy.set_tokens(&counts);
         let warning = tenancy.check_new_token(&config(&text), &request(&["b"], Permission::Push)).unwrap();

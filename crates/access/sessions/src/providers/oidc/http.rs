@@ -119,7 +119,8 @@ impl ProviderClient {
         form: Vec<(&str, &str)>,
     ) -> Result<(StatusCode, Value)> {
         let secret = network::secret(config.client_secret.reveal(), &config.client_secret_file)?;
-        let (mut request, mut form) = (self.0.request(Method::POST, url)?, form);
+        let mut request = self.0.request(Method::POST, url)?;
+        let mut form = form;
         if secret.is_empty() || endpoints.wants_secret_in_form() {
             form.push(("client_id", &config.client_id));
             form.extend((!secret.is_empty()).then_some(("client_secret", &*secret)));

@@ -21,7 +21,8 @@ impl Warnings {
 
     /// Logs `text` unless `subject` was logged lately. Subjects must come from the configuration, which bounds their number.
     pub fn log(&self, subject: &str, text: &str) {
-        let (now_ns, mut logged_ns) = (self.clock.monotonic_ns(), self.logged_ns.lock());
+        let now_ns = self.clock.monotonic_ns();
+        let mut logged_ns = self.logged_ns.lock();
         if logged_ns.get(subject).is_none_or(|at_ns| now_ns - at_ns >= INTERVAL_NS) {
             logged_ns.insert(subject.to_owned(), now_ns);
             tracing::warn!("{text}");

@@ -53,7 +53,8 @@ fn text_from_data_is_no_markup_but_that_of_users_is() {
 
 #[test]
 fn the_title_of_a_new_error_is_no_markup_in_the_summary() {
-    let (mut message, summary) = (with_line(), format!("*New* error: {LINE}"));
+    let mut message = with_line();
+    let summary = format!("*New* error: {LINE}");
     message.alerts[0].labels = Labels::from_pairs([("alertname", "A")]);
     message.alerts[0].annotations =
         Labels::from_pairs([("error_title", LINE), ("error_url", "http://t/errors"), ("summary", &summary)]);
@@ -134,8 +135,8 @@ async fn notify(networks: &str, receiver: &str) -> Result<String> {
     let text = format!("route: {{receiver: r}}\nreceivers: [{{name: r, {receiver}}}]");
     let integrations =
         Config::parse_as(&text, Author::Tenant, &mut |_| Ok(())).unwrap().integrations().unwrap();
-    let (clients, templates) =
-        (Clients::behind(Firewall::of_receivers(&limits)), Templates::parse(&BTreeMap::new()).unwrap());
+    let clients = Clients::behind(Firewall::of_receivers(&limits));
+    let templates = Templates::parse(&BTreeMap::new()).unwrap();
     integrations["r"][0].notify(&clients, &templates, &message(), &mut Memory::new(), &|_| ()).await
 }
 

@@ -87,7 +87,8 @@ fn keys_are_templates() {
 
 #[test]
 fn tags_and_details_fit_opsgenie() {
-    let (tags, long) = (format!("{},", "t".repeat(60)).repeat(30), "ä".repeat(9000));
+    let tags = format!("{},", "t".repeat(60)).repeat(30);
+    let long = "ä".repeat(9000);
     let (_, alert) = body(&format!(
         "opsgenie_configs: [{{api_key: k, tags: '{tags}', details: {{a: {long}, b: {long}, c: short}}}}]"
     ));

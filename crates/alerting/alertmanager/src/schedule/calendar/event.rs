@@ -29,7 +29,8 @@ pub struct Moment {
 
 impl Moment {
     pub fn parse(text: &str, property: &Property<'_>, zones: &Zones) -> Result<Self> {
-        let (name, is_utc) = (property.parameter("TZID"), text.ends_with('Z'));
+        let name = property.parameter("TZID");
+        let is_utc = text.ends_with('Z');
         let zone = if is_utc { Zone::Iana(TimeZone::UTC) } else { zones.get(name)? };
         Ok(Self {
             local: local_time(text)?,

@@ -175,7 +175,8 @@ impl Recurrence {
     /// The times of the series within `window`, in order.
     pub fn times(&self, window: &RangeInclusive<DateTime>, budget: &mut Budget) -> Result<Vec<DateTime>> {
         let last = self.until.unwrap_or(DateTime::MAX).min(*window.end());
-        let (clock_times, mut found) = (self.clock_times(), Vec::new());
+        let clock_times = self.clock_times();
+        let mut found = Vec::new();
         budget.spend(clock_times.len())?;
         let mut left = self.count.unwrap_or(usize::MAX);
         // Hourly rules step through every day, and `has_hour` applies their interval.
@@ -209,7 +210,8 @@ impl Recurrence {
 
     /// Applies `BYSETPOS` to the `times` of one period: 1 selects the first, and -1 the last.
     fn at_positions(&self, times: Vec<DateTime>) -> Vec<DateTime> {
-        let (positions, count) = (&self.positions.0, times.len() as i64);
+        let positions = &self.positions.0;
+        let count = times.len() as i64;
         let has = |position: i64| i16::try_from(position).is_ok_and(|position| positions.contains(&position));
         let chosen =
             (0_i64..).zip(times).filter(|(at, _)| positions.is_empty() || has(at + 1) || has(at - count));
@@ -230,7 +232,8 @@ impl Recurrence {
     /// The first day of the period (day, week, month or year) that is `number` periods after the one in which
     /// the series begins.
     fn period_start(&self, number: i64) -> Option<Date> {
-        let (day, span) = (self.first.date(), Span::new());
+        let day = self.first.date();
+        let span = Span::new();
         let (start, span) = match self.frequency {
             Frequency::Hourly | Frequency::Daily => (day, span.try_days(number)),
             Frequency::Weekly => (self.first_of_week(day), span.try_weeks(number)),

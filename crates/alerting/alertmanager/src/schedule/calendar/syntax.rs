@@ -38,7 +38,8 @@ pub fn unfold(bytes: &[u8]) -> String {
 /// The components of all calendars in the unfolded `text`.
 pub fn components(text: &str) -> Result<Vec<Component<'_>>> {
     let invalid = || Error::invalid("a calendar is an .ics file from BEGIN:VCALENDAR to END:VCALENDAR");
-    let (mut calendars, mut open) = (Vec::new(), Vec::<Component<'_>>::new());
+    let mut calendars = Vec::new();
+    let mut open = Vec::<Component<'_>>::new();
     for property in text.lines().filter_map(Property::parse) {
         if property.name.eq_ignore_ascii_case("BEGIN") {
             if open.len() == DEPTH_MAX {

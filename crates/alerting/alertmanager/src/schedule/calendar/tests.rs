@@ -95,10 +95,8 @@ fn errors_name_the_event_and_the_value() {
 
 #[test]
 fn a_zone_of_outlook_equals_that_of_iana_in_each_half_hour() {
-    let (text, first) = (
-        format!("BEGIN:VCALENDAR\n{OUTLOOK_ZONE}END:VCALENDAR"),
-        jiff::civil::datetime(2026, 1, 1, 0, 0, 0, 0),
-    );
+    let text = format!("BEGIN:VCALENDAR\n{OUTLOOK_ZONE}END:VCALENDAR");
+    let first = jiff::civil::datetime(2026, 1, 1, 0, 0, 0, 0);
     let zones = Zones::new(
         &syntax::components(&text).unwrap(),
         &TimeZone::UTC,
@@ -161,7 +159,8 @@ fn public_calendars_give_the_shifts_of_recurring_ical_events() {
     type Shifts = BTreeSet<(i64, i64, String)>;
     let file = std::fs::read(std::env::var("TREFOIL_TEST_CALENDARS").unwrap()).unwrap();
     let cases: Vec<(String, String, i64, i64, Shifts)> = serde_json::from_slice(&file).unwrap();
-    let (mut equal, mut different) = (0, 0);
+    let mut equal = 0;
+    let mut different = 0;
     for (path, location, start_ns, end_ns, expected) in &cases {
         let shift = |one: Occurrence| {
             (one.starts_ns, one.ends_ns, one.summary.replace(|c: char| !c.is_ascii_alphanumeric(), ""))

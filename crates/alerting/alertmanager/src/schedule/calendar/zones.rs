@@ -95,8 +95,8 @@ impl Zones {
 fn definition(zone: &Component<'_>, until: DateTime, budget: &mut Budget) -> Result<Zone> {
     let mut transitions = Vec::new();
     for part in zone.children.iter().filter(|part| part.is("STANDARD") || part.is("DAYLIGHT")) {
-        let (before, after) =
-            (parse_offset(part.value("TZOFFSETFROM"))?, parse_offset(part.value("TZOFFSETTO"))?);
+        let before = parse_offset(part.value("TZOFFSETFROM"))?;
+        let after = parse_offset(part.value("TZOFFSETTO"))?;
         let first = local_time(part.value("DTSTART"))?;
         let mut times = vec![first];
         for text in part.all("RDATE").flat_map(|property| property.items()) {

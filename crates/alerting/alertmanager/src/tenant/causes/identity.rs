@@ -43,7 +43,8 @@ pub(super) struct SharedNames<'a>(BTreeSet<&'a str>);
 impl<'a> SharedNames<'a> {
     /// Finds the ambiguous names among the `services` of all alerts.
     pub fn among(services: impl Iterator<Item = &'a NamedService>) -> Self {
-        let (mut places, mut shared) = (BTreeMap::<&str, Place>::new(), BTreeSet::new());
+        let mut places = BTreeMap::<&str, Place>::new();
+        let mut shared = BTreeSet::new();
         for NamedService { id, has_namesakes } in services {
             let known = places.entry(&id.name).or_default();
             if *has_namesakes || known.contradicts(&id.place) {

@@ -89,7 +89,8 @@ impl Random {
 /// The beginnings and ends of ten alerts for each of 20 causes, in order: three of the service that fails, and seven of two services
 /// that fail because of it.
 fn night() -> Vec<(i64, PostedAlert)> {
-    let (mut random, mut events) = (Random(39), Vec::new());
+    let mut random = Random(39);
+    let mut events = Vec::new();
     for cause in 0..20 {
         let [database, api, web] = ["database", "api", "web"].map(|name| format!("{name}-{cause}"));
         let begin_s = random.below(NIGHT_S - 3600);
@@ -213,9 +214,11 @@ async fn nothing_waits_on_a_guess() {
 #[tokio::test]
 async fn only_a_notified_alert_of_another_service_holds_an_alert_back() {
     const SERVICES: [&str; 3] = ["web", "api", "db"];
-    let (mut random, mut held_count) = (Random(7), 0);
+    let mut random = Random(7);
+    let mut held_count = 0;
     for _ in 0..12 {
-        let (mut alerts, mut cases) = (Vec::new(), Vec::new());
+        let mut alerts = Vec::new();
+        let mut cases = Vec::new();
         for number in 0..6 {
             let service = SERVICES[random.below(3) as usize];
             let causes: Vec<_> = SERVICES.into_iter().filter(|_| random.below(3) == 0).collect();
@@ -246,7 +249,9 @@ fn placed(name: &str, services: &[(&str, &[(&str, &str)])]) -> PostedAlert {
 
 #[tokio::test]
 async fn alerts_wait_only_for_the_service_that_they_call() {
-    let (shop, staging, eu) = (("namespace", "shop"), ("namespace", "staging"), ("cluster", "eu"));
+    let shop = ("namespace", "shop");
+    let staging = ("namespace", "staging");
+    let eu = ("cluster", "eu");
     let of_earlier_release = |name: &str, service: &str, because_of: &[&str], place: (&str, &str)| {
         let alert = posted(name, service, because_of, START);
         PostedAlert { labels: Labels::from_pairs(alert.labels.iter().chain([place])), ..alert }

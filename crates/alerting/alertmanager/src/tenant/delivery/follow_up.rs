@@ -47,7 +47,8 @@ impl AlertmanagerState {
         current: &[String],
         notified: &[Target<'_>],
     ) -> Vec<Target<'a>> {
-        let (state, mut targets) = (self.state.lock(), Vec::new());
+        let state = self.state.lock();
+        let mut targets = Vec::new();
         let known =
             state.log.recipients(group).into_iter().filter_map(|name| setup.receivers.get_key_value(name));
         for (receiver, integrations) in known {
@@ -78,7 +79,8 @@ impl AlertmanagerState {
         target: &Target<'_>,
         message: &Message,
     ) -> Outcome {
-        let (Attempts { setup, group, deadline, .. }, now_ns) = (attempts, message.now_ns);
+        let Attempts { setup, group, deadline, .. } = attempts;
+        let now_ns = message.now_ns;
         let key = target.key(message);
         let Ok(_order) = tokio::time::timeout_at(latest_start(*deadline), self.delivery.in_order(&key)).await
         else {

@@ -96,7 +96,8 @@ impl DeliveryState {
     /// Returns clients that apply the firewall in `limits`. If the firewall has changed, open connections are
     /// not reused.
     pub(super) fn clients(&self, limits: &Limits) -> Arc<Clients> {
-        let (firewall, mut clients) = (Firewall::of_receivers(limits), self.clients.lock());
+        let firewall = Firewall::of_receivers(limits);
+        let mut clients = self.clients.lock();
         if clients.firewall != firewall {
             *clients = Arc::new(Clients::behind(firewall));
         }
@@ -112,7 +113,8 @@ impl DeliveryState {
                 None => ("alertmanager_notification_rate_limit", limits.alertmanager_notification_rate_limit),
             };
         let take = || {
-            let (burst, mut rates) = (per_second.floor().max(1.0), self.rates.lock());
+            let burst = per_second.floor().max(1.0);
+            let mut rates = self.rates.lock();
             let bucket = rates.entry(kind.to_owned()).or_insert(TokenBucket::full(burst, now_ns));
             bucket.fill(per_second, burst, now_ns);
             bucket.try_take(1.0)

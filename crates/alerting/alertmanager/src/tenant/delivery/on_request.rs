@@ -28,7 +28,8 @@ impl Alertmanager {
     /// [`ErrorKind::Invalid`] if there is no such address; errors of the mail server.
     pub fn send_letter<'a>(&'a self, name: &'a str, letter: &'a Letter) -> BoxFuture<'a, Result<String>> {
         Box::pin(async move {
-            let (setup, now_ns) = (self.setup(), self.shared.environment.clock.now_ns());
+            let setup = self.setup();
+            let now_ns = self.shared.environment.clock.now_ns();
             let receivers = setup.receivers_of(name, &self.shared.state.lock().overrides.value, now_ns);
             let mut answer = None;
             for receiver in receivers {
@@ -58,7 +59,8 @@ impl Alertmanager {
     /// [`ErrorKind::Missing`] for an unknown receiver.
     pub fn test_receiver<'a>(&'a self, name: &'a str) -> BoxFuture<'a, Result<Vec<TestAnswer>>> {
         Box::pin(async move {
-            let (setup, now_ns) = (self.setup(), self.shared.environment.clock.now_ns());
+            let setup = self.setup();
+            let now_ns = self.shared.environment.clock.now_ns();
             let missing = || Error::new(ErrorKind::Missing, format!("there is no receiver {name:?}"));
             if !setup.receivers.contains_key(name) {
                 return Err(missing());

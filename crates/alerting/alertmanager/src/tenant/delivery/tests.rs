@@ -16,7 +16,8 @@ const NOBODY: &str = "route: {receiver: r}\nreceivers: [{name: r}]";
 /// An environment with 16 MiB for objects, and its limits, which can be changed.
 fn limited() -> (Arc<Environment>, Arc<Mutex<Limits>>) {
     let mut environment = environment(&Bucket::memory(), &Arc::new(MemoryStore::new()));
-    let (limits, own) = (Arc::new(Mutex::new(Limits::default())), Arc::get_mut(&mut environment).unwrap());
+    let limits = Arc::new(Mutex::new(Limits::default()));
+    let own = Arc::get_mut(&mut environment).unwrap();
     let current = limits.clone();
     own.quotas = Quotas::new(
         Arc::new(move |_| Arc::new(current.lock().clone())),
@@ -44,7 +45,8 @@ async fn tested(alertmanager: &Alertmanager) -> Vec<String> {
 
 #[tokio::test]
 async fn a_stored_configuration_with_files_reads_none_and_still_notifies() {
-    let ((url, mut requests), (environment, limits)) = (server(&[]).await, limited());
+    let (url, mut requests) = server(&[]).await;
+    let (environment, limits) = limited();
     let file = tempfile::NamedTempFile::new().unwrap();
     std::fs::write(file.path(), "text-of-the-operator").unwrap();
     let text = format!(
@@ -69,7 +71,8 @@ async fn a_stored_configuration_with_files_reads_none_and_still_notifies() {
 
 #[tokio::test]
 async fn limits_of_the_moment_decide_on_each_notification() {
-    let ((url, _requests), (environment, limits)) = (server(&[(404, "no /T0/key12345")]).await, limited());
+    let (url, _requests) = server(&[(404, "no /T0/key12345")]).await;
+    let (environment, limits) = limited();
     let config = format!(
         "route: {{receiver: r}}\nreceivers: [{{name: r, webhook_configs: [{{url: '{url}/T0/key12345'}}]}}]"
     );
@@ -116,7 +119,8 @@ async fn a_configuration_is_limited_and_charged() {
     );
     assert!(refusal(files(&"#".repeat(3 << 20))).await.contains("alertmanager_max_config_size_bytes"));
     // Short texts whose values are copied to each route or integration.
-    let (long, many) = ("a".repeat(100_000), "{}, ".repeat(200));
+    let long = "a".repeat(100_000);
+    let many = "{}, ".repeat(200);
     for text in [
         format!("route: {{receiver: r, labels: {{a: {long}}}, routes: [{many}]}}\nreceivers: [{{name: r}}]"),
         format!(
@@ -152,7 +156,8 @@ async fn storm(state: &DeliveryState, topic: u64, count: usize, answer: &impl As
 
 #[tokio::test(start_paused = true)]
 async fn a_storm_is_sent_as_fast_as_the_service_takes_it() {
-    let (state, began_at) = (DeliveryState::default(), Instant::now());
+    let state = DeliveryState::default();
+    let began_at = Instant::now();
     let in_parallel = async || tokio::time::sleep(Duration::from_millis(200)).await;
     storm(&state, 0, 5000, &in_parallel).await;
     assert!(began_at.elapsed() < Duration::from_secs(4), "{:?}", began_at.elapsed());
@@ -168,8 +173,8 @@ async fn a_storm_is_sent_as_fast_as_the_service_takes_it() {
 
 #[tokio::test(start_paused = true)]
 async fn another_alert_does_not_wait_behind_a_storm() {
-    let (state, answer) =
-        (DeliveryState::default(), async || tokio::time::sleep(Duration::from_secs(8)).await);
+    let state = DeliveryState::default();
+    let answer = async || tokio::time::sleep(Duration::from_secs(8)).await;
     let other = async {
         tokio::time::sleep(Duration::from_secs(1)).await;
         tokio::time::timeout(Duration::from_secs(16), storm(&state, 1, 1, &answer)).await
@@ -179,9 +184,13 @@ async fn another_alert_does_not_wait_behind_a_storm() {
 
 #[tokio::test(start_paused = true)]
 async fn a_claim_ends_when_its_holder_falls_silent_or_its_integration_fails() {
-    let (state, first, second) = (DeliveryState::default(), Claims::default(), Claims::default());
-    let (key, window) = (NotificationKey::default(), state.window("r", "a"));
-    let (_sending, waiting) = (first.claim(&key, window.clone()), second.claim(&key, Arc::default()));
+    let state = DeliveryState::default();
+    let first = Claims::default();
+    let second = Claims::default();
+    let key = NotificationKey::default();
+    let window = state.window("r", "a");
+    let _sending = first.claim(&key, window.clone());
+    let waiting = second.claim(&key, Arc::default());
     let waits_after = async |seconds, is_renewed: bool| {
         tokio::time::sleep(Duration::from_secs(seconds)).await;
         if is_renewed {
@@ -236,7 +245,8 @@ async fn with_groups(environment: &Arc<Environment>, urls: &[&str], count: usize
 async fn an_integration_that_hangs_keeps_no_group_from_a_healthy_one() {
     let hanging = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
     let hanging_url = format!("http://{}", hanging.local_addr().unwrap());
-    let ((url, mut requests), (environment, _)) = (server(&[]).await, limited());
+    let (url, mut requests) = server(&[]).await;
+    let (environment, _) = limited();
     let _alertmanager = with_groups(&environment, &[&hanging_url, &url], 600).await;
     for _ in 0..600 {
         next(&mut requests).await;

@@ -53,7 +53,8 @@ impl Default for Window {
 impl Window {
     pub async fn enter(self: Arc<Self>) -> Place {
         let permit = self.places.clone().acquire_owned().await.ok();
-        let (entered_at, mut state) = (Instant::now(), self.state.lock());
+        let entered_at = Instant::now();
+        let mut state = self.state.lock();
         state.waiting_since.get_or_insert(entered_at);
         let is_alone = self.places.available_permits() + 1 == state.size;
         Place { window: self.clone(), permit, entered_at, is_alone }

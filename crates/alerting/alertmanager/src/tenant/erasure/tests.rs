@@ -106,7 +106,8 @@ async fn the_log_has_no_quote_even_if_the_service_echoes_it() {
     alertmanager.put(vec![alert()]).unwrap();
     next(&mut requests).await;
     settle(&alertmanager).await;
-    let (mut entries, range) = (Vec::new(), TimeRange::new(0, i64::MAX));
+    let mut entries = Vec::new();
+    let range = TimeRange::new(0, i64::MAX);
     let keep = |entry: &crate::notification_log::Notification| entries.push(entry.clone());
     crate::notification_log::visit(&*environment.select, &Tenant::single(), range, keep).await.unwrap();
     assert_eq!(entries[0].answer, "status 200: [not stored]");

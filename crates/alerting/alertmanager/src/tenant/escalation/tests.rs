@@ -33,11 +33,13 @@ fn alert(ends_minute: i64) -> PostedAlert {
 
 /// Lets the clock go on to `minute`, and returns the messages meanwhile as `minute receiver status`.
 async fn until(minute: i64, alertmanager: &Alertmanager, requests: &mut Requests) -> Vec<String> {
-    let (clock, mut messages) = (&alertmanager.shared.environment.clock, Vec::new());
+    let clock = &alertmanager.shared.environment.clock;
+    let mut messages = Vec::new();
     loop {
         alertmanager.shared.has_changed.notify_one();
         settle(alertmanager).await;
-        let (now, first) = ((clock.now_ns() - START) / (60 * S), messages.len());
+        let now = (clock.now_ns() - START) / (60 * S);
+        let first = messages.len();
         while let Ok((_, body)) = requests.try_recv() {
             let body: Value = serde_json::from_str(&body).unwrap();
             messages.push(format!(
@@ -107,7 +109,8 @@ async fn an_acknowledgement_ends_escalation_and_repeats_until_the_alert_ends() {
 
 #[tokio::test]
 async fn the_time_runs_for_a_message_that_fails_but_not_during_a_silence() {
-    let ((url, mut requests), (broken, _refused)) = (server(&[(200, "")]).await, server(&[(400, "")]).await);
+    let (url, mut requests) = server(&[(200, "")]).await;
+    let (broken, _refused) = server(&[(400, "")]).await;
     let environment = environment(&Bucket::memory(), &Arc::new(MemoryStore::new()));
     let alertmanager = start(&environment, &config(&url, &broken));
     alertmanager.ready().await;
@@ -119,7 +122,8 @@ async fn the_time_runs_for_a_message_that_fails_but_not_during_a_silence() {
 
 /// Both `routes` match all alerts. `eu` and `us` escalate after seven minutes, which is longer than `group_interval`.
 fn config_with_routes(url: &str, routes: [&str; 2]) -> String {
-    let ([first, second], hook) = (routes, format!("webhook_configs: [{{url: '{url}'}}]"));
+    let [first, second] = routes;
+    let hook = format!("webhook_configs: [{{url: '{url}'}}]");
     format!(
         "route: {{receiver: eu, group_wait: 0s, routes: [{{{first}, continue: true}}, {{{second}}}]}}\n\
          time_intervals: [{{name: now, time_intervals: [{{years: ['2023']}}]}}]\n\
@@ -147,7 +151,8 @@ async fn messages_of_routes(routes: [&str; 2], restart_minute: i64) -> Vec<Strin
 
 #[tokio::test]
 async fn routes_with_equal_matchers_and_receiver_have_their_own_times() {
-    let (muted, active) = ("mute_time_intervals: [now]", "active_time_intervals: [now]");
+    let muted = "mute_time_intervals: [now]";
+    let active = "active_time_intervals: [now]";
     for routes in [[muted, active], [active, muted], [active, active]] {
         for restart_minute in [3, 19] {
             let messages = messages_of_routes(routes, restart_minute).await;
@@ -158,7 +163,8 @@ async fn routes_with_equal_matchers_and_receiver_have_their_own_times() {
 
 #[tokio::test]
 async fn routes_with_equal_matchers_escalate_independently() {
-    let (eu, muted) = ("receiver: eu", "receiver: us, mute_time_intervals: [now]");
+    let eu = "receiver: eu";
+    let muted = "receiver: us, mute_time_intervals: [now]";
     for routes in [[eu, muted], [muted, eu]] {
         assert_eq!(messages_of_routes(routes, 6).await, ["0 eu firing", "7 ben firing"], "{routes:?}");
     }
@@ -168,7 +174,8 @@ async fn routes_with_equal_matchers_escalate_independently() {
 
 #[tokio::test]
 async fn a_restart_keeps_the_timer_of_a_message_that_failed() {
-    let ((url, mut requests), (broken, _refused)) = (server(&[]).await, server(&[(400, "")]).await);
+    let (url, mut requests) = server(&[]).await;
+    let (broken, _refused) = server(&[(400, "")]).await;
     let environment = environment(&Bucket::memory(), &Arc::new(MemoryStore::new()));
     for (end_minute, expected) in [(1, &[][..]), (5, &["2 ben firing"])] {
         let alertmanager = start(&environment, &config(&url, &broken));
@@ -388,7 +395,8 @@ async fn the_link_selects_the_route_and_the_absent_labels_of_its_group() {
 async fn an_incident_of_an_earlier_release_is_resolved_under_the_shared_key() {
     let (url, mut requests) = server(&[]).await;
     let environment = environment(&Bucket::memory(), &Arc::new(MemoryStore::new()));
-    let (alertmanager, group) = (start(&environment, &pagerduty_config(&url)), r#"{}:{alertname="A"}"#);
+    let alertmanager = start(&environment, &pagerduty_config(&url));
+    let group = r#"{}:{alertname="A"}"#;
     alertmanager.ready().await;
     let line = serde_json::json!({
         "receiver": "anna", "integration": "pagerduty[0]", "group": group, "via": "shop", "status": "firing",

@@ -36,9 +36,10 @@ fn config(url: &str) -> String {
 #[tokio::test]
 async fn a_short_event_is_sent_once_to_each_receiver_whenever_the_server_restarts() {
     for restart_minute in 0..7 {
-        let ((url, mut requests), environment) =
-            (server(&[]).await, environment(&Bucket::memory(), &Arc::default()));
-        let (mut alertmanager, mut all) = (start(&environment, &config(&url)), Vec::new());
+        let (url, mut requests) = server(&[]).await;
+        let environment = environment(&Bucket::memory(), &Arc::default());
+        let mut alertmanager = start(&environment, &config(&url));
+        let mut all = Vec::new();
         flash(&alertmanager, &[event("A", START)], &[]).await;
         for minute in 0..8 {
             all.extend(sent(&alertmanager, &mut requests).await);
@@ -56,8 +57,8 @@ async fn a_short_event_is_sent_once_to_each_receiver_whenever_the_server_restart
 
 #[tokio::test]
 async fn a_short_alert_on_metrics_and_a_silenced_event_are_never_sent() {
-    let ((url, mut requests), environment) =
-        (server(&[]).await, environment(&Bucket::memory(), &Arc::default()));
+    let (url, mut requests) = server(&[]).await;
+    let environment = environment(&Bucket::memory(), &Arc::default());
     let alertmanager = start(&environment, &config(&url));
     alertmanager.ready().await;
     let id = alertmanager.set_silence(silence("A")).await.unwrap();
@@ -75,13 +76,14 @@ async fn a_short_alert_on_metrics_and_a_silenced_event_are_never_sent() {
 #[tokio::test]
 async fn an_event_between_two_notifications_pages_each_time_also_without_send_resolved() {
     for (sends_resolved, end) in [(true, "r page resolved info firing"), (false, "")] {
-        let ((url, mut requests), environment) =
-            (server(&[]).await, environment(&Bucket::memory(), &Arc::default()));
+        let (url, mut requests) = server(&[]).await;
+        let environment = environment(&Bucket::memory(), &Arc::default());
         let config = format!(
             "route: {{receiver: r, group_interval: 1m}}\n\
              receivers: [{{name: r, webhook_configs: [{{url: '{url}', send_resolved: {sends_resolved}}}]}}]"
         );
-        let (alertmanager, lasting) = (start(&environment, &config), [posted("B", "info")]);
+        let alertmanager = start(&environment, &config);
+        let lasting = [posted("B", "info")];
         flash(&alertmanager, &[], &lasting).await;
         assert_eq!(next_minute(&alertmanager, &mut requests).await, ["r info firing"]);
         for _ in 0..2 {
@@ -95,8 +97,8 @@ async fn an_event_between_two_notifications_pages_each_time_also_without_send_re
 
 #[tokio::test]
 async fn an_event_outlasts_a_receiver_that_rejects_it_and_a_long_stop() {
-    let ((url, mut requests), environment) =
-        (server(&[(400, "")]).await, environment(&Bucket::memory(), &Arc::default()));
+    let (url, mut requests) = server(&[(400, "")]).await;
+    let environment = environment(&Bucket::memory(), &Arc::default());
     let config = config(&url).replace("continue: true", "");
     let alertmanager = start(&environment, &config);
     flash(&alertmanager, &[event("A", START)], &[]).await;

@@ -168,8 +168,10 @@ async fn a_restart_at_any_moment_changes_no_message_to_a_fast_and_a_slow_receive
             "route: {{receiver: r, group_wait: 0s, routes: [{{continue: true, group_interval: 1m}}, {{receiver: slow, group_interval: 1h}}]}}\n\
              receivers: [{{name: r, webhook_configs: [{{url: '{url}'}}]}}, {{name: slow, webhook_configs: [{{url: '{url}'}}]}}]"
         );
-        let (environment, mut all) = (in_cluster(Alone), Vec::new());
-        let (mut alertmanager, alerts) = (start(&environment, &config), [posted("A", "a"), posted("A", "b")]);
+        let environment = in_cluster(Alone);
+        let mut all = Vec::new();
+        let mut alertmanager = start(&environment, &config);
+        let alerts = [posted("A", "a"), posted("A", "b")];
         for (minute, count) in [2, 2, 1, 1, 1].into_iter().enumerate() {
             report(&alertmanager, &alerts[..count]).await;
             all.extend(sent(&alertmanager, &mut requests).await);
@@ -255,8 +257,8 @@ async fn the_alerts_of_a_silent_group_end_only_if_it_was_removed() {
 #[tokio::test]
 async fn a_silenced_incident_is_closed_when_its_last_alert_ends() {
     let (url, mut requests) = server(&[]).await;
-    let (alertmanager, alerts) =
-        (start(&in_cluster(Alone), &config(&url)), [posted("A", "a"), posted("A", "b")]);
+    let alertmanager = start(&in_cluster(Alone), &config(&url));
+    let alerts = [posted("A", "a"), posted("A", "b")];
     report(&alertmanager, &alerts).await;
     assert_eq!(sent(&alertmanager, &mut requests).await, ["r a firing b firing"]);
     alertmanager.set_silence(silence("A")).await.unwrap();
@@ -277,7 +279,8 @@ async fn stored_alerts_fire_on_and_their_incidents_keep_their_keys() {
         (include_str!("log-2.jsonl"), "stored".to_owned()),
     ];
     for (lines, open_key) in goldens {
-        let ((url, mut requests), store) = (server(&[]).await, Arc::new(MemoryStore::new()));
+        let (url, mut requests) = server(&[]).await;
+        let store = Arc::new(MemoryStore::new());
         let lines = Vec::from_iter(lines.lines().map(|line| (START - S, line.to_owned())));
         OwnStream::SentNotifications.write(&*store, &Tenant::single(), &lines, START).await.unwrap();
         let config = config(&url).replace("webhook_configs: [{", "pagerduty_configs: [{routing_key: k, ");

@@ -80,7 +80,8 @@ impl Model {
         let top = overrides.clone().map(|one| one.2).max();
         let mut people: Vec<String> =
             overrides.filter(|one| Some(one.2) == top).map(|one| one.0.clone()).collect();
-        let (mut line, steps) = (self.rotation.clone(), self.steps.iter().map(|step| step.1.clone()));
+        let mut line = self.rotation.clone();
+        let steps = self.steps.iter().map(|step| step.1.clone());
         line.rotate_left(minute as usize / 3 % self.rotation.len());
         line.splice(1..1, steps.clone());
         if people.is_empty() {
@@ -104,7 +105,8 @@ impl Model {
         self.overrides.retain(|one| one.2 >= 100);
         let mut text = "BEGIN:VCALENDAR\n".to_owned();
         for _ in 0..3 {
-            let (person, level) = (self.anybody(random), random.random_range(0..2_i64));
+            let person = self.anybody(random);
+            let level = random.random_range(0..2_i64);
             text += &format!(
                 "BEGIN:VEVENT\nSUMMARY:[L{level}] {person}\nDTSTART:20231114T221320Z\nDURATION:PT{end}M\nEND:VEVENT\n"
             );
@@ -115,7 +117,8 @@ impl Model {
 }
 
 fn stand_in(person: &str, end_minute: i64) -> Override {
-    let (schedule, person) = ("shop".to_owned(), person.to_owned());
+    let schedule = "shop".to_owned();
+    let person = person.to_owned();
     Override {
         id: String::new(),
         schedule,
@@ -169,15 +172,20 @@ impl Pagers {
 }
 
 async fn run_history(seed: u64) {
-    let (random, (url, mut requests)) = (&mut StdRng::seed_from_u64(seed), server(&[]).await);
-    let (mut model, mut pagers) = (Model::default(), Pagers::default());
+    let random = &mut StdRng::seed_from_u64(seed);
+    let (url, mut requests) = server(&[]).await;
+    let mut model = Model::default();
+    let mut pagers = Pagers::default();
     model.change(random);
     let environment = environment(&Bucket::memory(), &Arc::new(MemoryStore::new()));
     let mut alertmanager = start(&environment, &model.config(&url));
     alertmanager.ready().await;
-    let (mut firing, mut changed, mut actions) = (BTreeMap::<&str, i64>::new(), 0, Vec::new());
+    let mut firing = BTreeMap::<&str, i64>::new();
+    let mut changed = 0;
+    let mut actions = Vec::new();
     for minute in 0..40 {
-        let (action, name) = (random.random_range(0..12), ALERTS[random.random_range(0..ALERTS.len())]);
+        let action = random.random_range(0..12);
+        let name = ALERTS[random.random_range(0..ALERTS.len())];
         actions.push((action, name));
         // The log orders its entries by time, which never stands still on a real clock.
         environment.clock.advance(1000);
@@ -247,8 +255,11 @@ async fn started(url: &str, ben_url: &str) -> Alertmanager {
 #[tokio::test]
 async fn an_alert_that_reaches_nobody_raises_another_unless_that_is_meant() {
     for (name, first_minute) in [("null", None), ("forgotten", None), ("ben", Some(5))] {
-        let ((url, mut requests), (broken, _)) = (server(&[]).await, server(&[(400, ""); 20]).await);
-        let (alertmanager, mut pagers, mut raised) = (started(&url, &broken).await, Pagers::default(), None);
+        let (url, mut requests) = server(&[]).await;
+        let (broken, _) = server(&[(400, ""); 20]).await;
+        let alertmanager = started(&url, &broken).await;
+        let mut pagers = Pagers::default();
+        let mut raised = None;
         put(&alertmanager, name, 7);
         for minute in 0..12 {
             pagers.receive(&alertmanager, &mut requests).await;
@@ -279,7 +290,8 @@ async fn the_operator_learns_of_a_stand_in_who_has_left() {
 #[tokio::test]
 async fn the_end_arrives_a_week_after_a_handover_and_during_a_silence() {
     let (url, mut requests) = server(&[]).await;
-    let (alertmanager, mut pagers) = (started(&url, &url).await, Pagers::default());
+    let alertmanager = started(&url, &url).await;
+    let mut pagers = Pagers::default();
     alertmanager.add_override(stand_in("ben", 60)).await.unwrap();
     put(&alertmanager, "A", 7 * 1440 + 1);
     for days in [0, 1, 1, 1, 1, 1, 1, 1] {

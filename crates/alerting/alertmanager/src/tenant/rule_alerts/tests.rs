@@ -48,7 +48,8 @@ async fn notifications(alertmanager: &Alertmanager, requests: &mut Requests) -> 
 
 async fn started() -> (Arc<Environment>, String, Alertmanager, Requests) {
     let (url, requests) = server(&[]).await;
-    let (environment, config) = (environment(&Bucket::memory(), &Arc::new(MemoryStore::new())), config(&url));
+    let environment = environment(&Bucket::memory(), &Arc::new(MemoryStore::new()));
+    let config = config(&url);
     let alertmanager = start(&environment, &config);
     (environment, config, alertmanager, requests)
 }

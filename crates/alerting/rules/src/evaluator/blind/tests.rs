@@ -31,7 +31,8 @@ async fn with_renaming(fixture: Fixture) -> Fixture {
 
 /// Gives the group its turn at `minute` after the release, waits for its check, and returns the messages.
 async fn turn(fixture: &Fixture, evaluator: &mut GroupEvaluator, minute: i64) -> Vec<AlertMessage> {
-    let (clock, ts_ns) = (&fixture.environment.clock, RELEASE_NS + minute * MINUTE_NS);
+    let clock = &fixture.environment.clock;
+    let ts_ns = RELEASE_NS + minute * MINUTE_NS;
     clock.advance(ts_ns - clock.now_ns());
     let schedule = Schedule::new(&evaluator.group, evaluator.interval_ns);
     evaluator.run_turn(schedule, ts_ns, ts_ns).await;

@@ -37,7 +37,8 @@ async fn a_rule_that_fails_for_five_minutes_is_an_alert_also_across_restarts() {
 
 #[tokio::test]
 async fn a_rule_on_logs_may_have_more_series_than_a_query() {
-    let (fixture, count) = (Fixture::new(), limits::Limits::default().max_query_series + 1);
+    let fixture = Fixture::new();
+    let count = limits::Limits::default().max_query_series + 1;
     let mut batch = BatchBuilder::new(Tenant::single(), Signal::Line, 0);
     for pod in 0..count {
         let labels = Labels::from_pairs([("app", "shop"), ("pod", pod.to_string().as_str())]);

@@ -47,7 +47,9 @@ impl GroupEvaluator {
     /// Prepares the rules over logs and spans for the evaluation at `ts_ns`. `previous_ns` is the time of the
     /// previous evaluation by any ruler.
     pub(in crate::evaluator) async fn follow_arrivals(&mut self, previous_ns: Option<i64>, ts_ns: i64) {
-        let (group, data_ns, clock_lead_ns) = (self.group.clone(), self.data_ns(ts_ns), self.clock_lead_ns);
+        let group = self.group.clone();
+        let data_ns = self.data_ns(ts_ns);
+        let clock_lead_ns = self.clock_lead_ns;
         let has_paused = previous_ns.is_some_and(|previous_ns| ts_ns - previous_ns > self.interval_ns);
         for (at, rule) in group.rules.iter().enumerate() {
             let is_active = !rule.is_paused && self.is_enabled(rule);

@@ -79,7 +79,8 @@ impl GroupEvaluator {
 
     fn next_windows(&mut self, at: usize, cause: Cause) -> Option<Steps> {
         let events = self.late_events(at)?;
-        let (step_ns, newest_ns) = (events.windows.step_ns, events.newest_ns);
+        let step_ns = events.windows.step_ns;
+        let newest_ns = events.newest_ns;
         let grid = Steps { start_ns: newest_ns - AGE_NS_MAX, end_ns: newest_ns - step_ns, step_ns };
         let backlog = if cause == Cause::Missed { &mut events.missed } else { &mut events.changed };
         backlog.take(grid, (QUERY_NS_MAX / step_ns).clamp(1, QUERY_STEPS_MAX))
@@ -173,7 +174,8 @@ impl GroupEvaluator {
         steps: Steps,
     ) -> Result<BTreeMap<Labels, BTreeSet<i64>>> {
         let Some(events) = self.late_events(at) else { return Ok(BTreeMap::new()) };
-        let (step_ns, lag_ns) = (events.windows.interval_ns, events.windows.lag_ns);
+        let step_ns = events.windows.interval_ns;
+        let lag_ns = events.windows.lag_ns;
         // The time of the last regular evaluation whose window ends at or before `end_ns`.
         let evaluated_until = |end_ns: i64| end_ns - (end_ns - events.newest_ns).rem_euclid(step_ns) + lag_ns;
         let last_ns = (steps.end_ns + events.windows.grace_ns + REPORT_DELAY_NS).min(events.newest_ns);
@@ -200,11 +202,14 @@ impl GroupEvaluator {
     fn keep_result(&mut self, at: usize, candidate: Candidate, alert: Labels, ts_ns: i64) {
         let Some(state) = self.rules.get_mut(at) else { return };
         let Some(events) = state.late.events.as_deref_mut() else { return };
-        let (id, windows) = (SeriesId::of(&candidate.labels), &events.windows);
+        let id = SeriesId::of(&candidate.labels);
+        let windows = &events.windows;
         // An episode is a run of consecutive windows with a result, given by its first and last end time.
         // `count` is the number of new results in episodes that last as long as `for`, and `peak` is the
         // highest of them.
-        let (mut episode_ns, mut count, mut peak) = ((0, i64::MIN), 0, None);
+        let mut episode_ns = (0, i64::MIN);
+        let mut count = 0;
+        let mut peak = None;
         for (end_ns, value, novelty) in candidate.points {
             if end_ns > episode_ns.1 {
                 episode_ns = events.ledger.episode_ns(id, end_ns);

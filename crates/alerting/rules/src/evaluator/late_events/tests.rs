@@ -59,7 +59,8 @@ impl Server {
     /// A server with a rule on the number of panics of each kind in `range_s`.
     fn new(range_s: i64, condition: &str, for_s: i64) -> Self {
         let mut fixture = Fixture::new();
-        let (store, clock) = (fixture.store.clone(), fixture.environment.clock.clone());
+        let store = fixture.store.clone();
+        let clock = fixture.environment.clock.clone();
         let store = Arc::new(ArrivalStore { store, clock, late_ns: Mutex::default(), line_reads: 0.into() });
         let engines =
             fixture.environment.engines.with_stores(PerSignal::new(|_| -> Arc<dyn Select> { store.clone() }));
@@ -78,7 +79,8 @@ impl Server {
 
     /// Pushes a line from `second` now.
     async fn push(&self, second: i64, line: &str) {
-        let (ts_ns, now_ns) = ((START + second) * S, self.store.clock.now_ns());
+        let ts_ns = (START + second) * S;
+        let now_ns = self.store.clock.now_ns();
         let mut batch = BatchBuilder::new(Tenant::single(), Signal::Line, now_ns);
         batch
             .add_rows(shop().as_ref(), [RowRef { ts_ns, body: line.as_bytes(), metadata: LabelsRef::EMPTY }]);
@@ -110,7 +112,8 @@ async fn pages(
     events: &[(i64, i64)],
     downtime_s: std::ops::Range<i64>,
 ) -> (Vec<usize>, usize) {
-    let (mut counts, mut before) = (vec![0; events.len()], BTreeSet::new());
+    let mut counts = vec![0; events.len()];
+    let mut before = BTreeSet::new();
     for second in 0..1200 {
         server.go_to(second);
         if second % INTERVAL_S == 0 && !downtime_s.contains(&second) {

@@ -51,10 +51,12 @@ impl Windows {
         let mut sources = if rule.definition.is_alert() { sources(&rule.expression) } else { return None };
         sources.retain(|source| source.signal.has_events());
         let ranges_ns = || sources.iter().map(|source| source.range_ns.unwrap_or(interval_ns).max(MS_NS));
-        let (shortest_ns, reach_ns) = (ranges_ns().min()?, ranges_ns().max()?);
+        let shortest_ns = ranges_ns().min()?;
+        let reach_ns = ranges_ns().max()?;
         let effect =
             Some(effect_of_missing_rows(&rule.expression)).filter(|effect| *effect != Effect::Any)?;
-        let (overlap_ns, hold_ns) = (shortest_ns - interval_ns, rule.timing.hold_ns);
+        let overlap_ns = shortest_ns - interval_ns;
+        let hold_ns = rule.timing.hold_ns;
         // A late row must still appear in enough windows to satisfy `for`.
         let harmless_ns =
             (shortest_ns / 2).min(overlap_ns.saturating_sub(hold_ns)).max(interval_ns.max(LAG_NS));

@@ -104,7 +104,8 @@ fn of_operator(left: Effect, operator: &str, right: Effect) -> Effect {
     if (operator, right) == ("or", Zero) {
         return if left <= None { None } else { left.max(Lower) };
     }
-    let (left, right) = (left.max(None), right.max(None));
+    let left = left.max(None);
+    let right = right.max(None);
     match (left, operator, right) {
         (None, _, None) | (_, "unless", None) => left,
         (Any, ..) | (.., Any) | (_, "unless", _) | (_, "or", None) => Any,

@@ -59,7 +59,8 @@ impl Server {
     }
 
     async fn evaluate(&mut self, second: i64, scrapes: &[(&str, bool)]) -> Firing {
-        let (clock, ts_ns) = (&self.fixture.environment.clock, (START + second) * S);
+        let clock = &self.fixture.environment.clock;
+        let ts_ns = (START + second) * S;
         clock.advance(ts_ns - clock.now_ns());
         for (instance, is_up) in scrapes {
             self.fixture.push(instance, second - 1, f64::from(*is_up)).await;
@@ -78,8 +79,10 @@ impl Server {
 /// Runs both servers and checks their alerts. Each item of `states` says which instances are up for three
 /// evaluations. The scraper of the instance `lost` stops after `stop_s` seconds.
 async fn compare(states: Vec<[bool; 3]>, stop_s: i64) {
-    let (mut lacking, mut twin) = (Server::new(), Server::new());
-    let (mut before, mut settled) = (Firing::new(), Firing::new());
+    let mut lacking = Server::new();
+    let mut twin = Server::new();
+    let mut before = Firing::new();
+    let mut settled = Firing::new();
     for (second, state) in (0..).step_by(INTERVAL_S as usize).zip(states.iter().flat_map(|state| [state; 3]))
     {
         let scrapes = Vec::from_iter(INSTANCES.into_iter().zip(*state));

@@ -103,7 +103,8 @@ impl GroupEvaluator {
     async fn stages_of(&self, alert: Query, frozen: &FrozenRules, ts_ns: i64) -> Option<Vec<Stage>> {
         // A breadth-first search. Each rule is paired with how far back its results are needed: the sum of
         // the ranges of the rules that lead to it.
-        let (mut readings, mut next) = (vec![(alert.rule.clone(), 0_i64)], 0);
+        let mut readings = vec![(alert.rule.clone(), 0_i64)];
+        let mut next = 0;
         while let Some((reader, span_ns)) = readings.get(next).cloned() {
             let range_ns = reader.sources().iter().filter_map(|source| source.range_ns).max().unwrap_or(0);
             let inputs = self.frozen_inputs(&reader, frozen)?;
@@ -148,9 +149,11 @@ impl GroupEvaluator {
         if effect_of(stages, border.has_gaps, may_lack_any) == Effect::Any {
             return Ok(None);
         }
-        let (engines, mut charge) = (engines.with_lookback(lookback_ns), self.new_charge());
+        let engines = engines.with_lookback(lookback_ns);
+        let mut charge = self.new_charge();
         for (input, stored) in inputs.iter().zip(&stored) {
-            let (step_ns, end_ns) = (input.query.scope.window_ns, input.query.data_ns.min(alert.data_ns));
+            let step_ns = input.query.scope.window_ns;
+            let end_ns = input.query.data_ns.min(alert.data_ns);
             let missing_ns = end_ns.saturating_sub(stored.ended_ns).saturating_sub(1).max(0);
             let length_ns = missing_ns.min(input.span_ns).min(self.environment.outage_tolerance_ns);
             let steps =
@@ -200,7 +203,8 @@ impl GroupEvaluator {
         (steps, stored): (Steps, &StoredResults),
         (computed, charge): (&MemoryStore, &mut Charge),
     ) -> Result<()> {
-        let (rule, Steps { end_ns, step_ns, .. }) = (query.rule.parsed(), steps);
+        let rule = query.rule.parsed();
+        let Steps { end_ns, step_ns, .. } = steps;
         let all_series =
             query.rule.group.restrict(engines).range(&query.scope, &rule.expression, steps).await?;
         let limits = self.limits();

@@ -79,7 +79,8 @@ impl Scene {
     /// Evaluates up to the second `last`, and before each evaluation writes `up` for these instances.
     async fn run(&mut self, last: i64, up: &[(&str, f64)]) {
         while self.second <= last {
-            let (clock, ts_ns) = (&self.fixture.environment.clock, (START + self.second) * S);
+            let clock = &self.fixture.environment.clock;
+            let ts_ns = (START + self.second) * S;
             clock.advance(ts_ns - clock.now_ns());
             for (instance, value) in up {
                 self.fixture.push(instance, self.second, *value).await;
@@ -288,7 +289,9 @@ async fn an_error_just_before_a_stop_begins_its_alert() {
 async fn an_slo_pages_for_the_errors_of_live_targets_and_stores_no_partial_sums() {
     let fixture = Fixture::new();
     let slo = "{name: g, interval: 1m, slos: [{service: web, target: 99, requests: total, errors: failed}]}";
-    let (mut group, mut failed, mut begun) = (fixture.evaluator(slo, None), 0.0, Vec::new());
+    let mut group = fixture.evaluator(slo, None);
+    let mut failed = 0.0;
+    let mut begun = Vec::new();
     for minute in 0..20 {
         let ts_ns = (START + minute * 60) * S;
         fixture.environment.clock.advance(ts_ns - fixture.environment.clock.now_ns());

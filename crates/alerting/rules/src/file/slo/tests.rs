@@ -113,7 +113,8 @@ async fn the_names_of_an_slo_are_text() {
 fn a_draft_knows_the_size_of_its_group() {
     let text = "{name: g, labels: {a: b}, rules: [{alert: A, expr: up}], slos: [{service: 'a{{b', target: 99, latency: 1s}]}";
     let draft = crate::file::GroupDraft::decode(text).unwrap();
-    let (counts, size) = (draft.counts(), draft.size("ns"));
+    let counts = draft.counts();
+    let size = draft.size("ns");
     assert_eq!(size, crate::file::GroupSize::of("ns", &draft.check().unwrap()));
     assert_eq!([(counts.rules, counts.slos), (size.rules, size.slos)], [(10, 1); 2]);
 }
@@ -198,7 +199,8 @@ async fn failures_of_error_count(series: &[(&str, &str)], errors: u32) -> Vec<St
 #[tokio::test]
 async fn old_errors_do_not_count_if_only_their_series_is_relabelled_or_no_longer_dropped() {
     let good = (r#"code="200""#, "9000000+600x20");
-    let (old, new) = (r#"code="500", error="timeout""#, r#"code="500""#);
+    let old = r#"code="500", error="timeout""#;
+    let new = r#"code="500""#;
     for series in [
         vec![good, (old, "7+0x9 stale"), (new, "_x10 7+0x10")],
         vec![good, (old, "2500+0x9"), (new, "_x10 2500+0x10")],
@@ -211,7 +213,9 @@ async fn old_errors_do_not_count_if_only_their_series_is_relabelled_or_no_longer
 
 #[tokio::test]
 async fn the_first_errors_of_an_old_target_count_if_it_is_busy_or_idle_or_has_lost_a_series() {
-    let (good, other, new) = (r#"code="200""#, r#"code="500", error="timeout""#, r#"code="500""#);
+    let good = r#"code="200""#;
+    let other = r#"code="500", error="timeout""#;
+    let new = r#"code="500""#;
     for (series, errors) in [
         (vec![(good, "9000000+600x20"), (new, "_x10 500+0x10")], 500),
         (vec![(good, "9000000+0x20"), (new, "_x10 60+0x10")], 60),

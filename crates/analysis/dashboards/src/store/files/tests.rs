@@ -5,7 +5,8 @@ use std::os::unix::fs::MetadataExt as _;
 #[test]
 fn a_replaced_file_with_the_same_size_and_time_is_read_again() {
     let directory = tempfile::tempdir().unwrap();
-    let (path, next) = (directory.path().join("a.json"), directory.path().join("next"));
+    let path = directory.path().join("a.json");
+    let next = directory.path().join("next");
     let deploy = |title: &str| {
         fs::write(&next, format!(r#"{{"title":"{title}"}}"#)).unwrap();
         fs::File::options().write(true).open(&next).unwrap().set_modified(std::time::UNIX_EPOCH).unwrap();
@@ -56,8 +57,8 @@ async fn subdirectories_are_folders() {
     ];
     assert_eq!(folders, expected);
 
-    let (files, memory) =
-        (Files::new(directory.path().to_str().unwrap()), base::ByteBudget::unbounded("test"));
+    let files = Files::new(directory.path().to_str().unwrap());
+    let memory = base::ByteBudget::unbounded("test");
     let content = files.read("file-shop:databases:a", &memory).await.unwrap().unwrap();
     assert_eq!(content, r#"{"title":"A","folder":"shop/databases"}"#);
     assert_eq!(files.read("file-..data:a", &memory).await.unwrap(), None);

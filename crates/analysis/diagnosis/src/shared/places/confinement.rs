@@ -101,7 +101,8 @@ fn is_slowness(symptom: &Symptom) -> bool {
 /// Measures the harm of each process of the node at which `symptom` shows. New errors are measured by error
 /// lines. Failures and latency are measured by spans, or else by the request counts of each process.
 fn harm_by_process<'a>(inquiry: &Inquiry<'a>, symptom: &Symptom) -> Harms<'a> {
-    let (system, episode) = (inquiry.system, &symptom.episode);
+    let system = inquiry.system;
+    let episode = &symptom.episode;
     let processes = &system.nodes[symptom.node].processes;
     let instance = |process: &Process| process.instance.map(|index| &system.observations.instances[index]);
     let during = |series: &[f64]| episode.during(&system.timeline.counts(series));
@@ -128,7 +129,8 @@ fn harm_by_process<'a>(inquiry: &Inquiry<'a>, symptom: &Symptom) -> Harms<'a> {
         };
         return processes.values().filter_map(from_counts).collect();
     }
-    let (traces, mut by_instance) = (&system.traces, BTreeMap::new());
+    let traces = &system.traces;
+    let mut by_instance = BTreeMap::new();
     for &index in load.spans.iter().filter(|span| episode.steps.contains(&traces.steps[**span])) {
         let span = &traces.spans[index];
         let amount = if is_failure { f64::from(span.is_failed) } else { traces.seconds(index) };

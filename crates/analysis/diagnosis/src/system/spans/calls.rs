@@ -76,7 +76,8 @@ impl<'a> Finder<'_, 'a> {
     fn answered_call(&mut self, span: SpanId) -> Option<Call> {
         let traces = &self.system.traces;
         let parent = span.parent(traces).filter(|_| span.is_request(traces))?;
-        let (caller, callee) = (self.owners.of(parent)?, self.owners.of(span)?);
+        let caller = self.owners.of(parent)?;
+        let callee = self.owners.of(span)?;
         let is_queued = traces[span].kind == SpanKind::Consumer || traces[parent].kind == SpanKind::Producer;
         let client = parent.is_call(traces).then_some(parent);
         if client.is_some() && !is_queued {
@@ -130,7 +131,8 @@ impl<'a> Finder<'_, 'a> {
 /// Sets the series of an edge from all its calls.
 pub fn add_series(system: &mut System<'_>, edge: EdgeId, calls: &[Call]) {
     let traces = &system.traces;
-    let (mut durations, mut gaps) = (Vec::new(), Vec::new());
+    let mut durations = Vec::new();
+    let mut gaps = Vec::new();
     let mut lost = system.timeline.zeros();
     for call in calls {
         let Some(span) = call.span() else { continue };

@@ -48,7 +48,8 @@ pub fn of_events(system: &System<'_>, events: &[Event]) -> Load {
     for of_operation in by_operation(events) {
         let limit_seconds = slow_limit_seconds(traces, of_operation);
         for event in of_operation {
-            let (step, weight) = (event.span.step(traces), event.span.weight(traces));
+            let step = event.span.step(traces);
+            let weight = event.span.weight(traces);
             load.count[step] += weight;
             load.failed[step] += weight * f64::from(traces[event.span].is_failed);
             load.rejected[step] += weight * f64::from(traces[event.span].is_rejected);

@@ -6,7 +6,8 @@ use diagnosis::observations::{Aggregates, Calls, Grid, Name, PeerKind, Requests,
 use std::collections::{BTreeMap, HashMap};
 
 pub fn replace_spans(observations: &mut Observations, random: &mut Random) {
-    let (grid, spans) = (observations.grid, &observations.spans);
+    let grid = observations.grid;
+    let spans = &observations.spans;
     observations.aggregates = Some(Aggregates { requests: requests(grid, spans), calls: calls(grid, spans) });
     let one_in = random.pick(&[5, 10, 20]);
     observations.spans.retain(|span| span.trace_id.is_multiple_of(one_in));
@@ -50,7 +51,9 @@ fn requests(grid: Grid, spans: &[Span]) -> Vec<Requests> {
 /// The quantile as a histogram gives it whose bounds double from 2 ms on.
 fn p95_seconds(spans: &[&Span]) -> f64 {
     let rank = 0.95 * spans.len() as f64;
-    let (mut lower, mut upper, mut below) = (0.0, 0.002, 0.0);
+    let mut lower = 0.0;
+    let mut upper = 0.002;
+    let mut below = 0.0;
     while below < rank {
         let count = spans.iter().filter(|span| seconds_of(span) <= upper).count() as f64;
         if count >= rank {

@@ -20,7 +20,8 @@ const NOISE: [(Level, &str); 5] = [
 pub fn add_harmless_changes(system: &mut System, random: &mut Random) {
     for _ in 0..random.below(4) {
         let index = random.below(system.services.len());
-        let (service, time) = (&mut system.services[index], random.between(RANGE_START - 600.0, END - 30.0));
+        let service = &mut system.services[index];
+        let time = random.between(RANGE_START - 600.0, END - 30.0);
         if service.deployed_at.is_none() {
             service.deploy(time, random);
             if random.chance(0.25) {
@@ -50,7 +51,8 @@ pub fn record(system: &System, faults: &[Fault], recording: &mut Recording, rand
             }
         }
         for (level, text) in NOISE {
-            let (per_second, drift) = (random.magnitude(0.0003, 0.05), Drift::new(0.4, random));
+            let per_second = random.magnitude(0.0003, 0.05);
+            let drift = Drift::new(0.4, random);
             let mut time = if random.chance(0.25) { random.wait(per_second) } else { END };
             while time < END {
                 log(random.below(service.replicas.len()), time, level, text);
@@ -81,7 +83,8 @@ fn record_databases(system: &System, faults: &[Fault], recording: &mut Recording
     for (index, name) in
         system.databases.iter().enumerate().filter(|(index, _)| system.database_habits[*index].has_log)
     {
-        let (sender, per_second) = (recording.sender(name), random.magnitude(0.0001, 0.01));
+        let sender = recording.sender(name);
+        let per_second = random.magnitude(0.0001, 0.01);
         let stop = faults.iter().find(|fault| {
             fault.kind == FaultKind::DatabaseDown && fault.target == Some(Target::Database(index))
         });
@@ -137,8 +140,10 @@ fn record_ends(system: &System, fault: &Fault, recording: &mut Recording) {
 
 /// Records a job that runs once or each half hour. It may still run at the end.
 fn record_job(name: &Name, system: &System, recording: &mut Recording, random: &mut Random) {
-    let (first, seconds) = (random.between(0.0, END), random.magnitude(60.0, 900.0));
-    let (period, sender) = (random.pick(&[1800.0, END]), recording.sender(name));
+    let first = random.between(0.0, END);
+    let seconds = random.magnitude(60.0, 900.0);
+    let period = random.pick(&[1800.0, END]);
+    let sender = recording.sender(name);
     let starts = (0..4).map(|run| first % period + period * f64::from(run)).filter(|start| *start < END);
     for (run, start) in starts.enumerate() {
         let instance = Name::from(format!("{name}-{run}"));
@@ -164,7 +169,9 @@ fn record_job(name: &Name, system: &System, recording: &mut Recording, random: &
         };
         recording.add_span(start + seconds, span);
         if system.has_measures {
-            let (kind, title, service) = (MeasureKind::CpuCores, "CPU usage".into(), name.clone());
+            let kind = MeasureKind::CpuCores;
+            let title = "CPU usage".into();
+            let service = name.clone();
             recording.measures.push(Measure {
                 kind,
                 title,

@@ -170,7 +170,8 @@ impl Scenario {
                 let kinds = [SlowCode, Errors, BadDeployment, CpuContention, SlowDatabase, HostDown, Crash];
                 let first = Fault::new(random.pick(&kinds), false, system, random)?;
                 let second = Fault::new(random.pick(&kinds), false, system, random)?;
-                let (low, high) = (first.service.min(second.service), first.service.max(second.service));
+                let low = first.service.min(second.service);
+                let high = first.service.max(second.service);
                 let shares_target = first.target.is_some() && first.target == second.target;
                 (!reaches(system, low, high) && !shares_target).then_some(vec![first, second])?
             }
@@ -215,7 +216,8 @@ impl FaultKind {
     fn windows(self, has_ended: bool, random: &mut Random) -> Vec<(f64, f64)> {
         let last_end = if has_ended { END - random.between(480.0, 1500.0) } else { f64::MAX };
         if self == RecurringBurst {
-            let (period, length) = (random.between(360.0, 600.0), random.between(60.0, 150.0));
+            let period = random.between(360.0, 600.0);
+            let length = random.between(60.0, 150.0);
             let last_start = if has_ended { END - 2.0 * period - length } else { END - length * 0.9 };
             let starts = (0..4 + random.below(2)).rev().map(|index| last_start - period * index as f64);
             return starts

@@ -27,7 +27,8 @@ impl Scraper<'_> {
                 *value = value_at(time);
             }
         }
-        let (service, instance) = (self.service.clone(), self.instance.clone());
+        let service = self.service.clone();
+        let instance = self.instance.clone();
         self.recording.measures.push(Measure {
             kind,
             title: title.into(),
@@ -116,7 +117,9 @@ fn record_exporter(
     recording: &mut Recording,
     random: &mut Random,
 ) {
-    let (name, first, usual) = (&system.databases[index], recording.measures.len(), random.between(0.1, 0.6));
+    let name = &system.databases[index];
+    let first = recording.measures.len();
+    let usual = random.between(0.1, 0.6);
     let has = |kind, time| {
         faults.iter().any(|fault| {
             fault.kind == kind && fault.target == Some(Target::Database(index)) && fault.is_active(time)
@@ -146,7 +149,8 @@ pub fn record_nodes(
                 .iter()
                 .any(|fault| fault.kind == kind && fault.pod(system).node == node && fault.is_active(time))
         };
-        let (instance, usual) = (node_name(node).into(), random.between(0.15, 0.55));
+        let instance = node_name(node).into();
+        let usual = random.between(0.15, 0.55);
         let mut scraper =
             Scraper { recording, service: &Name::default(), instance: &instance, life: (0.0, END) };
         scraper.add(MeasureKind::Saturation, "CPU", |time| {
@@ -174,7 +178,8 @@ fn record_process(
 ) {
     let find = |kind| faults.iter().find(|fault| fault.kind == kind && fault.service == service);
     let is_down = |time| faults.iter().any(|fault| fault.stops(system, service, replica, time));
-    let (born, step_seconds) = (scraper.life.0, scraper.recording.step_seconds);
+    let born = scraper.life.0;
+    let step_seconds = scraper.recording.step_seconds;
     let utilisation = system.services[service].utilisation;
     scraper.add(MeasureKind::Up, "up", |time| f64::from(!is_down(time)));
     scraper.add(MeasureKind::CpuCores, "CPU usage", |time| {
@@ -183,8 +188,8 @@ fn record_process(
         let extra = if is_hogged { 1.0 } else { 0.5 * f64::from(time - born < 40.0 || random.chance(0.005)) };
         if is_down(time) { f64::NAN } else { (utilisation * load + extra).min(1.0) * random.factor(0.12) }
     });
-    let (bytes, collection_seconds) =
-        (1.5e9 * utilisation * random.factor(0.1), random.magnitude(60.0, 1500.0));
+    let bytes = 1.5e9 * utilisation * random.factor(0.1);
+    let collection_seconds = random.magnitude(60.0, 1500.0);
     let leak = find(MemoryLeak);
     scraper.add(MeasureKind::MemoryBytes, "memory", |time| {
         let garbage = 0.2 * (time / collection_seconds).fract();
@@ -211,7 +216,8 @@ fn record_limits(scraper: &mut Scraper<'_>, faults: &[Fault], service: usize, ra
         });
     }
     if find(ExhaustedPool).is_some() || service % 3 == 1 {
-        let (usual, drift) = (random.between(0.1, 0.5), Drift::new(0.15, random));
+        let usual = random.between(0.1, 0.5);
+        let drift = Drift::new(0.15, random);
         scraper.add(MeasureKind::Saturation, "connection pool", |time| match find(ExhaustedPool) {
             Some(fault) if fault.is_active(time) => 1.0,
             _ => (usual * drift.at(time) * random.factor(0.2)).min(1.0),

@@ -211,14 +211,16 @@ impl Recording {
 
     /// The calls that a mesh has measured, or the entry as a proxy.
     fn calls(&self, system: &System) -> Vec<Calls> {
-        let (mut all, is_mesh) = (Vec::new(), system.telemetry.has_mesh);
+        let mut all = Vec::new();
+        let is_mesh = system.telemetry.has_mesh;
         for (sender, service) in self.senders.iter().zip(&system.services) {
             for (counts, server) in sender.calls.chunks(1).zip(&system.services) {
                 let Requests { count, failed, seconds, .. } =
                     Counts::requests(counts, &sender.name, service.habits.has_durations);
                 let server =
                     if is_mesh { server.name.clone() } else { format!("{}:8080", server.name).into() };
-                let (client, is_used) = (sender.name.clone(), count.iter().any(|count| *count > 0.0));
+                let client = sender.name.clone();
+                let is_used = count.iter().any(|count| *count > 0.0);
                 let calls = Calls {
                     client,
                     server,
@@ -269,7 +271,8 @@ impl Recording {
                 at_ns: time_ns(time),
             })
         });
-        let (requests, calls) = (self.requests(system), self.calls(system));
+        let requests = self.requests(system);
+        let calls = self.calls(system);
         let logging = self.senders.iter().filter(|sender| !sender.pod_lines.is_empty());
         let logs: BTreeMap<_, _> =
             logging.map(|one| (&one.name, Counts::volume(&one.pod_lines, &one.name))).collect();

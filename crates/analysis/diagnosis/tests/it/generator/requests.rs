@@ -220,7 +220,8 @@ impl<'a> Simulation<'a> {
         let service = &self.system.services[place.service];
         let touches = self.touches;
         let (own_seconds, own_error) = self.own_work(place, start);
-        let (mut outcome, mut culprit) = ((start + extra_seconds + own_seconds * 0.7, own_error), None);
+        let mut outcome = (start + extra_seconds + own_seconds * 0.7, own_error);
+        let mut culprit = None;
         // Half of the failures happen before the calls, and half after them.
         if own_error.is_none() || place.operation % 2 == 1 {
             let (end, failure) = self.make_calls(place, outcome.0);
@@ -328,7 +329,8 @@ impl<'a> Simulation<'a> {
 
     /// Returns the end of the calls, and the first error with its target.
     fn make_calls(&mut self, place: Place<'a>, mut start: f64) -> (f64, Option<(&'static str, Target)>) {
-        let (mut end, mut failure) = (start, None);
+        let mut end = start;
+        let mut failure = None;
         for call in &self.system.services[place.service].operations[place.operation].calls {
             if !call.is_parallel {
                 start = end;

@@ -36,7 +36,8 @@ impl Routine {
     pub fn record(&self, system: &System, recording: &mut Recording, random: &mut Random) {
         self.record_daily(recording, 0.0, random);
         if random.chance(0.5) {
-            let (sender, mut time) = (recording.sender("certificate-agent"), random.between(0.0, END));
+            let sender = recording.sender("certificate-agent");
+            let mut time = random.between(0.0, END);
             for _ in 0..=random.below(4) {
                 recording.say(sender, time, Level::Error, "renewal check failed, trying again");
                 time += random.magnitude(1.0, 600.0);
@@ -70,7 +71,8 @@ impl Routine {
             let source = Arc::new(Source { service: "thumbnails".into(), ..Source::default() });
             let mut time = random.wait(per_second);
             while time < END {
-                let (is_failed, seconds) = (random.chance(failed_share), 0.4 * random.factor(0.8));
+                let is_failed = random.chance(failed_share);
+                let seconds = 0.4 * random.factor(0.8);
                 recording.say(sender, time, Level::Info, "resizing an image");
                 if is_failed {
                     recording.say(sender, time, Level::Error, "AccessDeniedException: the key is revoked");
@@ -107,8 +109,9 @@ fn request(source: &Arc<Source>, name: &str, time: f64, seconds: f64, random: &m
 
 /// Somebody asks the entry for hundreds of files that it does not have.
 fn record_scanner(system: &System, recording: &mut Recording, random: &mut Random) {
-    let (entry, start, seconds) =
-        (&system.services[0], random.between(RANGE_START, END), random.magnitude(30.0, 400.0));
+    let entry = &system.services[0];
+    let start = random.between(RANGE_START, END);
+    let seconds = random.magnitude(30.0, 400.0);
     let line = Line {
         text: "open() failed (2: No such file or directory)",
         is_client_error: true,

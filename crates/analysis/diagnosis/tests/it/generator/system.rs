@@ -133,7 +133,8 @@ impl Drift {
 
 impl System {
     pub fn new(shape: Shape, random: &mut Random) -> Self {
-        let (telemetry, nodes) = (Telemetry::new(shape, random), random.pick(&[3, 6, 6, 9]));
+        let telemetry = Telemetry::new(shape, random);
+        let nodes = random.pick(&[3, 6, 6, 9]);
         let mut names: Vec<_> = NAMES.split_whitespace().collect();
         random.shuffle(&mut names);
         names.truncate(4 + random.below(22));
@@ -308,7 +309,8 @@ impl Service {
             Some(topic) => vec![format!("process {topic}")],
             None => routes[..count].iter().map(|(method, rest)| format!("{method} /{name}{rest}")).collect(),
         };
-        let (first_node, mut habits) = (random.below(nodes), telemetry.habits(index == 0, random));
+        let first_node = random.below(nodes);
+        let mut habits = telemetry.habits(index == 0, random);
         habits.counts_requests &= topic.is_none();
         let replicas = (0..random.pick(&[1, 2, 2, 3, 3, 4])).map(|replica| {
             let skew = random.between(-max_skew, max_skew);
@@ -338,7 +340,8 @@ impl Service {
     /// Replaces the pods one after the other, from `time` on.
     pub fn deploy(&mut self, time: f64, random: &mut Random) {
         self.deployed_at = Some(time);
-        let (pause, count) = (random.between(5.0, 25.0), self.replicas.len());
+        let pause = random.between(5.0, 25.0);
+        let count = self.replicas.len();
         for (index, pods) in self.replicas.iter_mut().enumerate() {
             let start = time + pause * index as f64;
             pods.push(Pod::new(

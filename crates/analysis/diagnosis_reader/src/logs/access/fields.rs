@@ -199,7 +199,8 @@ fn duration(name: &str, is_of_request: bool, value: &str) -> Option<(f64, Unit)>
 impl<'f> Parts<'f> {
     /// Assigns `field` to a role, judging by its normalised name and its value.
     fn add(&mut self, field: &'f Field) {
-        let ((name, is_of_request), value) = (essence(&field.label), field.value.as_str());
+        let (name, is_of_request) = essence(&field.label);
+        let value = field.value.as_str();
         match name.as_str() {
             _ if value.is_empty() || value == "-" => {}
             "status" | "statuscode" | "code" => {
@@ -286,7 +287,8 @@ impl<'f> Parts<'f> {
             Some((.., Unit::Unknown)) => of_program().map_or(Unit::Unknown, |(_, unit)| *unit),
             other => other.map_or(Unit::Unknown, |(.., unit)| unit),
         };
-        let (duration, path) = (self.duration.map(|(field, ..)| field), self.route.or(self.path));
+        let duration = self.duration.map(|(field, ..)| field);
+        let path = self.route.or(self.path);
         let is_parsed = [status, duration, path].into_iter().flatten().any(|field| field.is_in_line);
         let label = |field: Option<&Field>| field.map(|field| field.label.clone()).unwrap_or_default();
         let target = path.map_or("", |field| field.value.trim_start_matches(self.method).trim_start());

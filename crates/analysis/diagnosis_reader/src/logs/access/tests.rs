@@ -23,7 +23,8 @@ fn meaning(line: &AccessLine) -> String {
 }
 
 async fn answer(rows: &[(String, Labels)], query: String) -> Vec<f64> {
-    let (store, time_ns) = (Arc::new(MemoryStore::new()), 100 * SECOND_NS);
+    let store = Arc::new(MemoryStore::new());
+    let time_ns = 100 * SECOND_NS;
     let mut batch = BatchBuilder::new(Tenant::single(), Signal::Line, time_ns);
     let rows = rows.iter().zip(time_ns - 10..).map(|((body, metadata), ts_ns)| RowRef {
         ts_ns,

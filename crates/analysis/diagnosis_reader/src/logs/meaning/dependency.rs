@@ -255,8 +255,8 @@ fn address(text: &str) -> Option<(String, Option<u16>)> {
 /// Returns the first plausible host that `expressions` capture in `text`, with its port if there is one.
 fn first_address(expressions: &[Expression], text: &str) -> Option<(String, Option<u16>)> {
     expressions.iter().flat_map(|one| one.all_captures(text.as_bytes())).find_map(|groups| {
-        let (host, port) =
-            (group(&groups, "host").trim_matches([' ', '.', '[', ']']), group(&groups, "port"));
+        let host = group(&groups, "host").trim_matches([' ', '.', '[', ']']);
+        let port = group(&groups, "port");
         // On its own, `db` is an ordinary word. It counts as a host in `db:5432`, in a URL, after `=` and in
         // quotation marks.
         let is_delimited = groups.get(0)?.as_bytes().iter().any(|byte| b"/\"'=".contains(byte));

@@ -30,7 +30,8 @@ fn errors_blame_a_dependency_a_client_or_nothing() {
 
 #[test]
 fn the_levels_of_servers_count_and_their_prefixes_are_not_quoted() {
-    let (postgresql, redis) = ("2026-12-30 21:00:00.123 UTC [77] ", "9839:M 30 Dec 2026 21:43:52.802 ");
+    let postgresql = "2026-12-30 21:00:00.123 UTC [77] ";
+    let redis = "9839:M 30 Dec 2026 21:43:52.802 ";
     for (prefix, line, expected) in [
         (postgresql, "PANIC:  could not write to file", (Level::Error, true, "could not write to file")),
         (postgresql, "shop@shop FATAL:  role is locked", (Level::Error, false, "role is locked")),

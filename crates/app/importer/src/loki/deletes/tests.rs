@@ -1,7 +1,9 @@
 use super::*;
 
 fn request(id: &str, created_ns: i64) -> DeleteRequest {
-    let (tenant, id, query) = ("shop".to_owned(), id.to_owned(), r#"{app="cart"}"#.to_owned());
+    let tenant = "shop".to_owned();
+    let id = id.to_owned();
+    let query = r#"{app="cart"}"#.to_owned();
     DeleteRequest { tenant, id, query, start_ns: 0, end_ns: 1, created_ns, processed: false }
 }
 

@@ -69,14 +69,17 @@ impl Decoder {
                 }));
             }
         };
-        let (mut lost_lines, mut reason, mut text_bytes) = (0, None, 0);
+        let mut lost_lines = 0;
+        let mut reason = None;
+        let mut text_bytes = 0;
         for (number, block) in (1..).zip(&chunk.blocks) {
             if let Err(error) = self.load_block(chunk, block, &mut table, &mut text_bytes) {
                 lost_lines += u64::from(block.lines);
                 reason.get_or_insert_with(|| format!("block {number} of {}: {error}", chunk.blocks.len()));
                 continue;
             }
-            let (mut rest, mut metadata) = (&self.block[..], Vec::new());
+            let mut rest = &self.block[..];
+            let mut metadata = Vec::new();
             while let Some(record) = Record::take(&mut rest, chunk.symbols.is_some()) {
                 table.resolve(&record, &mut metadata);
                 each(Entry { time_ns: record.time_ns, line: record.line, metadata: &metadata })?;
@@ -117,7 +120,8 @@ impl Decoder {
         let result = self.decompressor.decompress(chunk.encoding, bytes, MAX_BLOCK_BYTES, &mut self.block);
         *text_bytes += self.block.len() as u64;
         result?;
-        let (mut rest, mut lines) = (&self.block[..], 0);
+        let mut rest = &self.block[..];
+        let mut lines = 0;
         while !rest.is_empty() {
             let record = Record::take(&mut rest, chunk.symbols.is_some());
             table.prepare(&record.ok_or_else(|| Error::corrupt("a line is truncated"))?)?;
@@ -142,13 +146,15 @@ struct Record<'a> {
 
 impl<'a> Record<'a> {
     fn take(input: &mut &'a [u8], has_metadata: bool) -> Option<Self> {
-        let (time_ns, line) = (take_signed(input)?, varint::take_bytes(input)?);
+        let time_ns = take_signed(input)?;
+        let line = varint::take_bytes(input)?;
         if !has_metadata {
             return Some(Self { time_ns, line, pair_count: 0, positions: &[] });
         }
         // The length of the metadata section is ignored. Loki never reads it either, so a wrong length would
         // have gone unnoticed.
-        let (_length, pair_count) = (varint::take(input)?, take_size(input)?);
+        let _length = varint::take(input)?;
+        let pair_count = take_size(input)?;
         let start = *input;
         for _ in 0..pair_count.checked_mul(2)? {
             take_size(input)?;

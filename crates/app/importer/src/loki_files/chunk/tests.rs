@@ -130,7 +130,9 @@ fn metadata_beyond_the_limits_are_reported() {
 
 #[test]
 fn decompression_stops_at_the_limit_and_works_afterwards() {
-    let (mut decompressor, mut out, text) = (Decompressor::default(), Vec::new(), vec![7; 300_000]);
+    let mut decompressor = Decompressor::default();
+    let mut out = Vec::new();
+    let text = vec![7; 300_000];
     for encoding in Encoding::ALL {
         let compressed = write::compress(encoding, &text).unwrap();
         let error = decompressor.decompress(encoding, &compressed, 1000, &mut out).unwrap_err();

@@ -1,7 +1,9 @@
 use super::*;
 
 fn request(id: &str, start_ms: i64, end_ms: i64, processed: bool) -> DeleteRequest {
-    let (tenant, id, query) = ("t".to_owned(), id.to_owned(), "q".to_owned());
+    let tenant = "t".to_owned();
+    let id = id.to_owned();
+    let query = "q".to_owned();
     DeleteRequest {
         tenant,
         id,

@@ -39,7 +39,8 @@ impl ChunkFiles {
     /// Returns the encoding and data of the chunk at `reference`. Its upper 32 bits are the file's index from
     /// 0, and its lower 32 bits are the offset in that file.
     pub fn read(&mut self, reference: u64) -> Result<(u8, &[u8])> {
-        let (number, position) = ((reference >> 32) as usize, reference & 0xffff_ffff);
+        let number = (reference >> 32) as usize;
+        let position = reference & 0xffff_ffff;
         self.select(number)?;
         // The length takes at most 5 bytes here.
         let mut head = Reader::new(self.bytes(position, 6)?);

@@ -72,7 +72,8 @@ impl Index {
         let mut head = [0; 5];
         file.read_exact_at(&mut head, 0).map_err(unreadable)?;
         let mut head = Reader::new(&head);
-        let (magic, version) = (head.u32()?, head.byte()?);
+        let magic = head.u32()?;
+        let version = head.byte()?;
         if magic != FIRST_BYTES {
             return Err(damaged());
         }
@@ -160,7 +161,8 @@ impl SeriesCursor<'_> {
             return Ok(None);
         }
         // Reads the length of the entry, which is a varint.
-        let (mut length, mut shift) = (0u64, 0);
+        let mut length = 0u64;
+        let mut shift = 0;
         loop {
             let mut byte = [0];
             self.reader.read_exact(&mut byte).map_err(unreadable)?;
@@ -188,7 +190,8 @@ impl SeriesCursor<'_> {
         let mut reader = Reader::new(entry);
         let mut labels = LabelsBuilder::default();
         for _ in 0..reader.count()? {
-            let (name, value) = (reader.varint()?, reader.varint()?);
+            let name = reader.varint()?;
+            let value = reader.varint()?;
             labels.set(self.index.symbols.get(name)?, self.index.symbols.get(value)?);
         }
         let chunks = chunk_references(&mut reader)?;

@@ -5,7 +5,8 @@ fn a_line_has_a_maximum_length() {
     let read = |content: &[u8]| {
         let path = Path::new("export.jsonl");
         let mut lines = LineReader { path, reader: content, bytes_max: 4, remedy: "write shorter lines" };
-        let (mut line, mut found) = (Vec::new(), Vec::new());
+        let mut line = Vec::new();
+        let mut found = Vec::new();
         while lines.next(&mut line)? > 0 {
             found.push(line.clone());
         }

@@ -84,7 +84,8 @@ fn samples<T>(
     if reader.rest.is_empty() {
         return Ok(found);
     }
-    let (first_id, first_ms) = (reader.u64()?, reader.u64()? as i64);
+    let first_id = reader.u64()?;
+    let first_ms = reader.u64()? as i64;
     while !reader.rest.is_empty() {
         let id = first_id.wrapping_add(reader.signed_varint()? as u64);
         let ts_ms = first_ms.wrapping_add(reader.signed_varint()?);
@@ -121,15 +122,19 @@ fn histogram(reader: &mut Reader<'_>, is_integer: bool) -> Result<Histogram> {
     let number = |reader: &mut Reader<'_>| {
         if is_integer { reader.varint().map(|number| number as f64) } else { reader.f64() }
     };
-    let (zero_count, count, sum) = (number(reader)?, number(reader)?, reader.f64()?);
+    let zero_count = number(reader)?;
+    let count = number(reader)?;
+    let sum = reader.f64()?;
     let spans = |reader: &mut Reader<'_>| {
         let count = reader.count()?;
         let span = |_| Ok((reader.signed_varint()? as i32, reader.varint()? as u32));
         (0..count).map(span).collect::<Result<Vec<_>>>()
     };
-    let (positive, negative) = (spans(reader)?, spans(reader)?);
+    let positive = spans(reader)?;
+    let negative = spans(reader)?;
     let counts = |reader: &mut Reader<'_>| {
-        let (length, mut total) = (reader.count()?, 0i64);
+        let length = reader.count()?;
+        let mut total = 0i64;
         let mut counts = Vec::with_capacity(length);
         for _ in 0..length {
             counts.push(if is_integer {

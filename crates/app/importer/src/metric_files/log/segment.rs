@@ -26,7 +26,8 @@ const RECORD_BYTES_MAX: u64 = 1 << 30;
 /// A file that cannot be read, and the errors of `visit`.
 pub fn read(path: &Path, visit: &mut dyn FnMut(&[u8]) -> Result<()>) -> Result<()> {
     let mut file = File::open(path).map_err(|error| unreadable(path, error))?;
-    let (mut page, mut record) = (Vec::with_capacity(PAGE_BYTES), Vec::new());
+    let mut page = Vec::with_capacity(PAGE_BYTES);
+    let mut record = Vec::new();
     loop {
         page.clear();
         let length = (&mut file).take(PAGE_BYTES as u64).read_to_end(&mut page);
@@ -35,7 +36,8 @@ pub fn read(path: &Path, visit: &mut dyn FnMut(&[u8]) -> Result<()>) -> Result<(
         }
         let mut rest = &page[..];
         while let Some((header, data)) = rest.split_first_chunk::<HEADER_BYTES>() {
-            let (flags, kind) = (header[0], header[0] & 7);
+            let flags = header[0];
+            let kind = header[0] & 7;
             // The rest of the page is empty.
             if kind == 0 {
                 break;

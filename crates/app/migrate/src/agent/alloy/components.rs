@@ -71,7 +71,8 @@ pub fn unreached(block: &Block) -> Option<KeyEffect> {
 
 /// Adds a component to the network, and returns its effect.
 pub fn component(block: &Block, values: &Values<'_>, network: &mut Network) -> KeyEffect {
-    let (name, next) = (id(block), routes::next(block, values));
+    let name = id(block);
+    let next = routes::next(block, values);
     let keys = values.keys(block);
     if block.name.starts_with("otelcol.") {
         // These components pass all remaining keys to a part of the agent that rejects unknown keys, so the harmless keys are
@@ -149,7 +150,8 @@ fn receiver(block: &Block, values: &Values<'_>) -> (Kind, KeyEffect) {
 
 /// Translates a Collector log receiver. Alloy uses the same keys, but has a default for the syslog protocol.
 fn logs(component: &str, name: &str, keys: &Keys) -> (Kind, KeyEffect) {
-    let (kind, mut settings) = (component.trim_start_matches("otelcol.receiver."), keys.take_rest());
+    let kind = component.trim_start_matches("otelcol.receiver.");
+    let mut settings = keys.take_rest();
     if kind == "syslog" {
         settings.entry("protocol").or_insert("rfc5424".into());
     }

@@ -69,12 +69,15 @@ fn coalesced(values: &[Value]) -> Option<Value> {
 
 /// Formats `values` according to a `printf` format string.
 fn formatted(format: &str, values: &[Value]) -> Option<Value> {
-    let (mut parts, mut next, mut rest) = (Vec::new(), 0, format);
+    let mut parts = Vec::new();
+    let mut next = 0;
+    let mut rest = format;
     while let Some(at) = rest.find('%') {
         parts.push(rest[..at].to_owned());
         rest = &rest[at + 1..];
         let end = rest.find(|c: char| c.is_ascii_alphabetic() || c == '%')?;
-        let (options, verb) = (&rest[..end], rest.as_bytes()[end]);
+        let options = &rest[..end];
+        let verb = rest.as_bytes()[end];
         rest = &rest[end + 1..];
         if verb == b'%' {
             parts.push("%".to_owned());
@@ -110,7 +113,8 @@ fn verb_text(verb: u8, options: &str, value: &Value) -> Option<String> {
         _ => return None,
     };
     let width = options.split('.').next().unwrap_or_default();
-    let (is_left, is_zero) = (width.starts_with('-'), width.starts_with('0'));
+    let is_left = width.starts_with('-');
+    let is_zero = width.starts_with('0');
     let width: usize = width.trim_start_matches(['-', '0']).parse().unwrap_or(0).min(1000);
     Some(match (is_left, is_zero) {
         (true, _) => format!("{text:<width$}"),
@@ -246,7 +250,8 @@ fn grouped(items: &[Value], key: &str, drops_others: bool) -> Value {
 
 /// The values to which a path such as `.a[0].b` or `[?(@.name == "x")].value` leads.
 fn json_path(value: &Value, path: &str) -> Option<Vec<Value>> {
-    let (mut found, mut rest) = (vec![value], path.trim_start_matches('$'));
+    let mut found = vec![value];
+    let mut rest = path.trim_start_matches('$');
     while !rest.is_empty() {
         let step;
         if let Some(inner) = rest.strip_prefix('[') {
@@ -310,7 +315,8 @@ fn operator(name: &str, arguments: &[Value]) -> Option<Value> {
         ("!=", [first, second]) => Some((!is_equal(first, second)).into()),
         ("-", [value]) => of_number(-value.as_f64()?),
         (_, [Value::Number(first), Value::Number(second)]) => {
-            let (first, second) = (first.as_f64()?, second.as_f64()?);
+            let first = first.as_f64()?;
+            let second = second.as_f64()?;
             match name {
                 "+" => of_number(first + second),
                 "-" => of_number(first - second),
@@ -415,10 +421,8 @@ mod tests {
             let value = call(name, arguments.as_array().unwrap()).unwrap_or_default();
             assert_eq!(value, expected, "{name} {arguments}");
         }
-        let (first, second) = (
-            r#"[{"instance": "1", "team": "A"}, {"instance": "2"}]"#,
-            r#"[{"instance": "1", "cluster": "prod"}]"#,
-        );
+        let first = r#"[{"instance": "1", "team": "A"}, {"instance": "2"}]"#;
+        let second = r#"[{"instance": "1", "cluster": "prod"}]"#;
         let arguments = [targets(first), targets(second), json!(["instance"]), json!(true)];
         assert_eq!(
             call("array.combine_maps", &arguments),

@@ -131,7 +131,8 @@ impl<'v> Modules<'v> {
             matches!(block.name.as_str(), "declare" | "argument" | "export")
                 || block.name.starts_with("import.")
         };
-        let (mut uses, mut own) = (VecDeque::new(), Vec::new());
+        let mut uses = VecDeque::new();
+        let mut own = Vec::new();
         for block in blocks.iter().filter(|block| !is_module(block)) {
             if block.name == "foreach" || scope.definitions.contains_key(&block.name) {
                 uses.push_back(block);
@@ -152,7 +153,8 @@ impl<'v> Modules<'v> {
                 parts += block.attributes.iter().map(|(_, value)| value.parts()).sum::<usize>();
                 !block.attributes.iter().any(|(_, value)| refers_to(value, &waiting))
             };
-            let (first, last) = (*first, *last);
+            let first = *first;
+            let last = *last;
             let Some(block) = uses.iter().position(is_ready).and_then(|at| uses.remove(at)) else {
                 bail!("{} and {} refer to each other", id(first), id(last));
             };
@@ -216,7 +218,8 @@ impl<'v> Modules<'v> {
             };
             self.spend(names.len() + known.len())?;
             let block = rest.remove(at);
-            let (folder, is_remote) = (scope.folder.clone(), self.is_remote);
+            let folder = scope.folder.clone();
+            let is_remote = self.is_remote;
             let definition = Definition { body: block.clone(), known: known.clone(), folder, is_remote };
             known.insert(block.label.clone(), Rc::new(definition));
         }

@@ -79,7 +79,8 @@ fn selector(keys: &Keys) -> String {
     let labels: config::TextMap = keys.read("match_labels").unwrap_or_default();
     let mut parts: Vec<String> = labels.iter().map(|(key, value)| format!("{key}={value}")).collect();
     for expression in keys.items("match_expression") {
-        let (key, list) = (expression.text("key").unwrap_or_default(), expression.texts("values").join(","));
+        let key = expression.text("key").unwrap_or_default();
+        let list = expression.texts("values").join(",");
         match expression.text("operator").as_deref() {
             Some("In") => parts.push(format!("{key} in ({list})")),
             Some("NotIn") => parts.push(format!("{key} notin ({list})")),

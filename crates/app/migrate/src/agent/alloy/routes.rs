@@ -11,7 +11,8 @@ use std::collections::BTreeSet;
 /// Returns the names of the components to which `block` sends each signal, and marks the keys that name them
 /// as handled.
 pub fn next(block: &Block, values: &Values<'_>) -> PerSignal<Vec<String>> {
-    let (keys, name) = (values.keys(block), block.name.as_str());
+    let keys = values.keys(block);
+    let name = block.name.as_str();
     if name.starts_with("otelcol.") && !name.starts_with("otelcol.exporter.") {
         keys.section("output").renamed(&Signal::ALL.map(|signal| signal.name()));
     } else if !components::is_server(name) && !name.ends_with(".echo") && !name.ends_with(".debug") {

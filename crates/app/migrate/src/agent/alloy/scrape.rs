@@ -30,7 +30,8 @@ pub fn add(block: &Block, values: &Values<'_>, next: Next, network: &mut Network
     for key in ["start_timestamp_zero_ingestion", "enable_type_and_unit_labels"] {
         keys.only(key, &false.into(), NO_SETTING);
     }
-    let (mut jobs, mut built_in) = (Vec::new(), None);
+    let mut jobs = Vec::new();
+    let mut built_in = None;
     for (at, targets) in targets::of(block, values).into_iter().enumerate() {
         let Targets { fixed, found, exporters, rules, .. } = targets;
         let mut static_configs: Vec<Value> = fixed.iter().map(|target| target_group(target, &keys)).collect();

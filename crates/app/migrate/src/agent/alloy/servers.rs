@@ -51,7 +51,8 @@ pub fn add(name: &str, endpoints: Vec<Endpoint>, network: &mut Network) -> KeyEf
 /// Adds the servers of `prometheus.remote_write`. Their external labels and relabel rules become processing steps in front of them.
 pub fn metrics(keys: &Keys, network: &mut Network) -> KeyEffect {
     let labels = keys.take("external_labels").unwrap_or_default();
-    let (mut effect, mut entries) = (LOCAL, Vec::new());
+    let mut effect = LOCAL;
+    let mut entries = Vec::new();
     for (at, endpoint) in keys.items("endpoint").iter().enumerate() {
         let mut rules = label_rules(&labels);
         rules.extend(targets::rules(endpoint, "write_relabel_config"));

@@ -120,7 +120,8 @@ fn kafka(keys: &Keys) -> Value {
         return kafka.into();
     }
     let theirs = keys.section("authentication");
-    let (mut authentication, sasl) = (Value::from(theirs.renamed(&["type"])), theirs.section("sasl_config"));
+    let mut authentication = Value::from(theirs.renamed(&["type"]));
+    let sasl = theirs.section("sasl_config");
     // The block whose `tls_config` applies. With SASL that is `sasl_config`, and only if `use_tls` is set,
     // unless the type is `ssl`.
     let mut with_tls = Some(&theirs);
@@ -190,7 +191,8 @@ fn files(block: &Block, values: &Values<'_>) -> Vec<Value> {
     }
     common.insert("keep_all_targets".to_owned(), true.into());
     keys.section("file_watch");
-    let (mut groups, own_match) = (targets::of_files(block, values), keys.section("file_match"));
+    let mut groups = targets::of_files(block, values);
+    let own_match = keys.section("file_match");
     if own_match.flag("enabled") == Some(true) {
         targets::match_files(&mut groups, &own_match);
     }

@@ -13,7 +13,8 @@ const METRIC_PREFIX: &str = "loki_process_custom_";
 
 /// Takes the stages in `keys`, in the order given by `block`, because `keys` does not preserve it.
 pub fn of_block(block: &Block, keys: &Keys) -> Vec<Value> {
-    let (mut stages, mut by_name) = (Vec::new(), HashMap::new());
+    let mut stages = Vec::new();
+    let mut by_name = HashMap::new();
     for inner in &block.blocks {
         let Some(name) = inner.name.strip_prefix("stage.") else { continue };
         let same = by_name.entry(name).or_insert_with(|| keys.items(&inner.name).into_iter());

@@ -136,7 +136,9 @@ const OPERATORS: &[(&str, usize)] = &[
 
 /// Splits a text into tokens, each with its line.
 fn tokens(text: &str) -> Result<Vec<(Token, usize)>> {
-    let (mut found, mut rest, mut line) = (Vec::new(), text, 1);
+    let mut found = Vec::new();
+    let mut rest = text;
+    let mut line = 1;
     while let Some(first) = rest.chars().next() {
         let length = if first.is_whitespace() {
             first.len_utf8()
@@ -170,7 +172,8 @@ fn tokens(text: &str) -> Result<Vec<(Token, usize)>> {
 /// Reads a string in double quotes, with Go-style escapes, from the start of `text`. Returns the token and
 /// its length in bytes.
 fn quoted(text: &str) -> Option<(Token, usize)> {
-    let (mut value, mut chars) = (String::new(), text.char_indices().skip(1));
+    let mut value = String::new();
+    let mut chars = text.char_indices().skip(1);
     while let Some((at, c)) = chars.next() {
         match c {
             '"' => return Some((Token::Text(value), at + 1)),
@@ -291,7 +294,8 @@ impl Parser {
 
     /// Parses a value and the field and index accesses that follow it.
     fn operand(&mut self, depth: usize) -> Result<Expression> {
-        let (mut value, mut keys) = (self.value(depth)?, Vec::new());
+        let mut value = self.value(depth)?;
+        let mut keys = Vec::new();
         while keys.len() < OPERATORS_MAX {
             if self.take("[") {
                 keys.push(self.expression(depth + 1)?);

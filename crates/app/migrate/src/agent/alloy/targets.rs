@@ -146,7 +146,8 @@ impl Search<'_, '_> {
         }
         match block.name.strip_prefix("discovery.") {
             Some("relabel") => {
-                let (mut groups, rules) = (self.attribute(block, "targets", depth), rules(&keys, "rule"));
+                let mut groups = self.attribute(block, "targets", depth);
+                let rules = rules(&keys, "rule");
                 for group in &mut groups {
                     let last = group.file_match.as_mut().map_or(&mut group.rules, |files| &mut files.rules);
                     last.extend(rules.iter().cloned());

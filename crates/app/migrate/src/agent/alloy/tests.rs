@@ -523,7 +523,8 @@ prometheus.remote_write "out" {
 "#;
     let settings = Value::from(translate(text, "").unwrap().settings);
     let operator = parse(&settings).unwrap().config.prometheus_operator;
-    let (services, probes) = (&operator.service_monitors, &operator.probes);
+    let services = &operator.service_monitors;
+    let probes = &operator.probes;
     assert_eq!((services.selector.as_str(), services.namespaces.len()), ("team=a,tier notin (test,old)", 1));
     assert_eq!((services.relabel_configs.len(), services.scrape_interval.unwrap().ns()), (1, 15_000_000_000));
     assert_eq!(services.send_to.as_ref().unwrap().metrics, ["prometheus.relabel.few"]);
@@ -606,7 +607,8 @@ prometheus.remote_write "main" {
 "#;
     let translation = translate(text, "n1").unwrap();
     let settings = Value::Object(translation.settings);
-    let (host, containers) = (&settings["host_metrics"], &settings["container_metrics"]);
+    let host = &settings["host_metrics"];
+    let containers = &settings["container_metrics"];
     assert_eq!((&host["root_path"], &host["fs_types_exclude"]), (&json!("/host"), &json!("^tmpfs$")));
     assert_eq!((&containers["other_cgroups"], &containers["interval"]), (&json!("/"), &json!("30s")));
     let labels = json!({"env": "dev", "job": "integrations/blackbox/shop", "instance": "n1"});

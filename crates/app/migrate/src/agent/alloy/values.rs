@@ -246,7 +246,8 @@ impl<'f> Values<'f> {
         }
         let (_, block) = self.component(path)?;
         let text = |name: &str| self.value(block.attribute(name)?).as_str().map(str::to_owned);
-        let (namespace, name) = (text("namespace")?, text("name")?);
+        let namespace = text("namespace")?;
+        let name = text("name")?;
         Some(placeholder::of_kubernetes(kind, &namespace, &name, self.value(key).as_str()?).into())
     }
 

@@ -207,7 +207,8 @@ fn remote_write(network: &mut Network, part: String, keys: &Keys, mut options: O
         keys.flag("disable_scope_info").map(|off| ("include_scope_labels".to_owned(), (!off).into())),
     );
     let server = endpoint(keys, "endpoint").map(|url| Endpoint::of_signal(Signal::Sample, &url, options));
-    let (name, series) = (format!("{part} (server)"), format!("series for {part}"));
+    let name = format!("{part} (server)");
+    let series = format!("series for {part}");
     let effect = add_servers(network, name.clone(), server.into_iter().collect());
     add_step(network, series.clone(), Kind::Step("prometheus", settings.into()), Signal::Sample, name);
     // Scraped series pass through OTLP in the Collector, which gives them `target_info`, suffixes and the labels of a scope.

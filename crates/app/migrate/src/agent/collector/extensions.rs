@@ -28,7 +28,8 @@ const HEALTH_CHECK: Harmless = &[("check_collector_pipeline", HEALTHY), ("respon
 
 /// Translates the extensions that no component has taken.
 pub fn add(file: &Keys, translation: &mut Translation) {
-    let (service, extensions) = (file.section("service"), file.section("extensions"));
+    let service = file.section("service");
+    let extensions = file.section("extensions");
     let listed = pipelines::names(&service, "extensions");
     for name in &listed {
         match kind_of(name) {

@@ -52,7 +52,8 @@ pub fn names(keys: &Keys, key: &str) -> Vec<String> {
 /// Takes the list `section` of a pipeline, and returns the valid names. Names that are undefined, ambiguous
 /// or meant for another signal are rejected, and so are repeated processors.
 fn components(file: &Keys, pipeline: &Keys, section: &str, signal: Signal) -> Vec<String> {
-    let (named, is_end) = (names(pipeline, section), section != "processors");
+    let named = names(pipeline, section);
+    let is_end = section != "processors";
     if is_end && named.is_empty() {
         pipeline.refuse(section, "a pipeline needs at least one receiver and one exporter");
     }

@@ -69,7 +69,8 @@ impl<'e> Providers<'e> {
     /// Replaces the references in `text`, which is the value of the key at the dotted `path`. If the whole
     /// text is one reference (`is_alone`), the result may be a number, a boolean, a list or a section.
     fn text(&mut self, text: &str, path: &str, depth: usize) -> Result<Value> {
-        let (mut done, mut rest) = (String::new(), text);
+        let mut done = String::new();
+        let mut rest = text;
         while let Some((before, after)) = rest.split_once('$') {
             done += before;
             let Some((reference, after)) = reference(after) else {

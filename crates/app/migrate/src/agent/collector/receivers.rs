@@ -30,7 +30,8 @@ const GLOBAL: Harmless =
 
 /// Translates the receiver `name`.
 pub(super) fn translate(file: &File, name: &str, translation: &mut Translation) -> (Kind, KeyEffect) {
-    let (keys, extensions) = (file.component("receivers", name), file.keys.section("extensions"));
+    let keys = file.component("receivers", name);
+    let extensions = file.keys.section("extensions");
     let authenticator = |port: &Keys| {
         let name = port.section("auth").text("authenticator").filter(|name| extensions.has(name))?;
         Some((kind_of(&name).to_owned(), extensions.section(&name)))
@@ -54,7 +55,8 @@ pub(super) fn translate(file: &File, name: &str, translation: &mut Translation) 
 
 /// Takes all settings of a source, replacing each extension name with that extension's settings. The agent checks the keys.
 fn source(file: &File, kind: &str, name: &str) -> Value {
-    let (keys, all) = (file.component("receivers", name), file.keys.section("extensions"));
+    let keys = file.component("receivers", name);
+    let all = file.keys.section("extensions");
     let extension = |key: &str, kind: &str, name: &str| {
         let settings = all.take(name).unwrap_or_else(tree::empty);
         if !all.has(name) {

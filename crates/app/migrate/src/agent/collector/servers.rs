@@ -112,7 +112,8 @@ pub fn add_credentials(options: &mut Options, kind: &str, keys: &Keys) -> bool {
     match kind {
         "basicauth" | "basic_auth" | "otelcol.auth.basic" => {
             const KEYS: &[&str] = &["username", "username_file", "password", "password_file"];
-            let (outer, inner) = (keys.renamed(KEYS), keys.section("client_auth").renamed(KEYS));
+            let outer = keys.renamed(KEYS);
+            let inner = keys.section("client_auth").renamed(KEYS);
             let credentials = if inner.is_empty() { outer } else { inner };
             if credentials.is_empty() {
                 keys.refuse("client_auth", "an exporter needs a username and a password here");
@@ -132,7 +133,8 @@ pub fn add_credentials(options: &mut Options, kind: &str, keys: &Keys) -> bool {
                     "the agent signs only for Amazon Managed Service for Prometheus; set it to aps",
                 );
             }
-            let (mut signature, role) = (keys.renamed(&["region"]), keys.section("assume_role"));
+            let mut signature = keys.renamed(&["region"]);
+            let role = keys.section("assume_role");
             signature.extend(role.renamed(&["arn=role_arn", "external_id"]));
             role.allow(&[
                 ("session_name", "the agent names its sessions itself"),
@@ -160,7 +162,8 @@ pub fn oauth2_client(keys: &Keys) -> Value {
         ("expiry_buffer", "the agent renews tokens before they expire"),
         ("tls.insecure", "the scheme of token_url decides whether TLS is used"),
     ]);
-    let (mut settings, tls) = (keys.renamed(KEYS), tls(&keys.section("tls")));
+    let mut settings = keys.renamed(KEYS);
+    let tls = tls(&keys.section("tls"));
     if !tls.is_empty() {
         settings.insert("tls_config".to_owned(), tls.into());
     }
@@ -198,7 +201,9 @@ fn bearer(options: &mut Options, keys: &Keys) {
 /// the incoming request is the tenant header, which turns the forwarding of the tenant back on.
 fn header_rule(options: &mut Options, rule: &Keys) {
     let name = rule.text("key").unwrap_or_default();
-    let (value, file, source) = (rule.take("value"), rule.take("value_file"), rule.text("from_context"));
+    let value = rule.take("value");
+    let file = rule.take("value_file");
+    let source = rule.text("from_context");
     let default = rule.take("default_value");
     rule.only("from_attribute", &json!(""), ONLY_TENANT);
     let headers = options.get("headers").and_then(Value::as_object);

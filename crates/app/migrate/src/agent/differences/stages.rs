@@ -126,8 +126,10 @@ pub enum Flow {
 /// name becomes ambiguous if a stage extracts a value under the name of a label, or sets a label from
 /// something other than the value of the same name.
 pub fn parts(place: &str, stages: &[Value], mut labels: BTreeSet<String>) -> Vec<Part> {
-    let (stages, mut parts) = (flatten(stages), Vec::new());
-    let (mut values, mut ambiguous) = (labels.clone(), BTreeSet::<String>::new());
+    let stages = flatten(stages);
+    let mut parts = Vec::new();
+    let mut values = labels.clone();
+    let mut ambiguous = BTreeSet::<String>::new();
     for (at, &(name, keys)) in stages.iter().enumerate() {
         let fields = [&keys["expressions"], &keys["mapping"]].into_iter().filter_map(Value::as_object);
         let mut written: BTreeSet<String> = fields.flat_map(|fields| fields.keys().cloned()).collect();

@@ -43,7 +43,9 @@ fn notes(examples: &Value, frame: &str, text: &str) -> Result<Vec<Note>, String>
 
 #[test]
 fn each_difference_is_reported_for_the_file_that_meets_it_and_not_for_its_twin() {
-    let (examples, mut shown, mut failures) = (examples(), BTreeSet::new(), Vec::new());
+    let examples = examples();
+    let mut shown = BTreeSet::new();
+    let mut failures = Vec::new();
     for (title, pairs) in examples["pairs"].as_object().unwrap() {
         for pair in pairs.as_array().unwrap() {
             let [frame, text, differing, equal] = [0, 1, 2, 3].map(|at| pair[at].as_str().unwrap());
@@ -111,7 +113,8 @@ fn generated_part() -> String {
 fn the_page_lists_exactly_the_differences_that_have_a_detector() {
     let file = path("../../../docs/reference/collectors/differences.md");
     let page = std::fs::read_to_string(&file).unwrap();
-    let (before, after) = (page.split_once(START).unwrap().0, page.split_once(END).unwrap().1);
+    let before = page.split_once(START).unwrap().0;
+    let after = page.split_once(END).unwrap().1;
     let expected = format!("{before}{START}{}{END}{after}", generated_part());
     if std::env::var_os("TREFOIL_UPDATE").is_some() {
         std::fs::write(&file, &expected).unwrap();

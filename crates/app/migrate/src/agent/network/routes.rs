@@ -66,7 +66,8 @@ impl Routes {
     /// Returns the stages that all lines of `source` pass before their route branches, and the components that follow these
     /// stages.
     pub fn fused(&self, parts: &IndexMap<String, Part>, source: &str) -> (Vec<Value>, Vec<String>) {
-        let (mut stages, mut next) = (Vec::new(), &self.next[source].logs);
+        let mut stages = Vec::new();
+        let mut next = &self.next[source].logs;
         let mut seen = BTreeSet::new();
         while let [only] = next.as_slice()
             && let Kind::Step("stages", Value::Array(own)) = &parts[only].kind
@@ -82,7 +83,8 @@ impl Routes {
 /// Returns the components to which `part` sends its data, following links to their targets. Unknown names are left out.
 fn without_links(parts: &IndexMap<String, Part>, part: &Part) -> Next {
     PerSignal::new(|signal| {
-        let (mut found, mut seen) = (Vec::new(), BTreeSet::new());
+        let mut found = Vec::new();
+        let mut seen = BTreeSet::new();
         let mut open: Vec<&String> = part.next[signal].iter().rev().collect();
         while let Some(name) = open.pop() {
             match parts.get(name) {

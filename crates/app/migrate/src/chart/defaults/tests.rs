@@ -11,7 +11,8 @@ fn parse(text: &str) -> Value {
 
 #[track_caller]
 fn assert_value(chart: Chart, file: &str, path: &str, expected: &str) {
-    let (values, expected) = (translate(chart, &parse(file)).values, parse(&format!("value: {expected}")));
+    let values = translate(chart, &parse(file)).values;
+    let expected = parse(&format!("value: {expected}"));
     assert_eq!(tree::at(&values, path), tree::at(&expected, "value"), "{chart}: {file}");
 }
 
@@ -103,8 +104,8 @@ fn a_default_holds_until_it_is_replaced_or_removed() {
     let path = "config.distributor.receivers.jaeger.protocols.grpc.endpoint";
     assert_value(Chart::Tempo, "{}", path, "':14250'");
     assert_value(Chart::Tempo, "tempo: {receivers: {jaeger: {protocols: {grpc: null}}}}", path, "null");
-    let (path, rules) =
-        ("alertmanager.inhibit_rules", &of(Chart::PrometheusStack)["alertmanager"]["inhibit_rules"]);
+    let path = "alertmanager.inhibit_rules";
+    let rules = &of(Chart::PrometheusStack)["alertmanager"]["inhibit_rules"];
     assert_value(
         Chart::PrometheusStack,
         "alertmanager: {config: {route: {receiver: a}}}",

@@ -22,7 +22,8 @@ fn is_reported(translated: &TranslatedValues, path: &str) -> bool {
 #[test]
 fn an_empty_value_stays_empty_in_the_installed_chart_or_is_reported() {
     let own = parse(&std::fs::read_to_string("../../../deploy/chart/values.yaml").unwrap());
-    let (mut tested, mut failures) = (0, Vec::new());
+    let mut tested = 0;
+    let mut failures = Vec::new();
     for (chart, file) in [
         (Chart::Loki, "deploymentMode: SingleBinary"),
         (Chart::LokiStack, "{}"),

@@ -32,7 +32,8 @@ impl Nodes {
             let member = Member { state: State::Active, ..Member::new(name, name, vec![Role::Distributor]) };
             Members::new(member, Clock::manual(0))
         };
-        let (nodes, members) = (Arc::<Self>::default(), alone("0"));
+        let nodes = Arc::<Self>::default();
+        let members = alone("0");
         for name in ["1", "2", "3"] {
             members.merge(alone(name).read(|other, now_ns| other.news_of(&[name.into()], now_ns))).unwrap();
         }
@@ -43,10 +44,12 @@ impl Nodes {
 
     /// Whether `node` stores a request of `replica`.
     async fn push(&self, node: usize, replica: &str, second: i64) -> bool {
-        let (tracker, tenant, received_ns) =
-            (&self.states[node].ha_tracker, Tenant::single(), second * SECOND_NS);
+        let tracker = &self.states[node].ha_tracker;
+        let tenant = Tenant::single();
+        let received_ns = second * SECOND_NS;
         if tracker.needs_arbiter(&tenant, b"eu", received_ns) {
-            let (cluster, replica) = (b"eu".to_vec(), replica.into());
+            let cluster = b"eu".to_vec();
+            let replica = replica.into();
             tracker.elect(&Candidate { tenant: tenant.clone(), cluster, replica, received_ns }).await;
         }
         tracker.accepts(&tenant, b"eu", replica.as_bytes(), received_ns)

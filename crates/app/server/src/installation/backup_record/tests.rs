@@ -9,7 +9,8 @@ fn a_restored_server_reads_its_file_as_the_original_did() {
     let find = |name: &str, data: &Path| {
         let file = root.path().join(name);
         std::fs::write(&file, "scrape_configs: []").unwrap();
-        let (config_file, data) = (Some(file), Some(data.to_owned()));
+        let config_file = Some(file);
+        let data = Some(data.to_owned());
         Installation::find(ConfigSource { config_file, data, ..ConfigSource::default() }).unwrap()
     };
     let back_up_after_run_as = |product| {
@@ -38,8 +39,9 @@ fn a_restored_server_has_the_anonymous_permissions_of_the_original() {
         let [file, old, new] = ["a.yml", "old", "new"].map(|name| root.path().join(name));
         std::fs::write(&file, "scrape_configs: []").unwrap();
         let find = |data: &Path| {
-            let (config_file, product, data) =
-                (Some(file.clone()), Some(Product::Prometheus), Some(data.to_owned()));
+            let config_file = Some(file.clone());
+            let product = Some(Product::Prometheus);
+            let data = Some(data.to_owned());
             Installation::find(ConfigSource { config_file, product, data, ..ConfigSource::default() })
                 .unwrap()
         };

@@ -155,8 +155,8 @@ fn errors_of_the_first_pass_quote_the_input() {
         ),
     ] {
         let error = read(body).unwrap_err();
-        let (error_head, expected_head) =
-            (error.split("error found").next(), expected.split("error found").next());
+        let error_head = error.split("error found").next();
+        let expected_head = expected.split("error found").next();
         assert_eq!(error_head, expected_head, "{body}");
         assert_eq!(error.split("bigger context").nth(1), expected.split("bigger context").nth(1), "{body}");
     }

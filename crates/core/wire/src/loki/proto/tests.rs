@@ -135,7 +135,8 @@ proptest! {
 #[test]
 fn empty_messages_do_not_fill_the_memory() {
     let stream = |entry: &[u8], count: usize| {
-        let (mut stream, mut body) = (Vec::new(), Vec::new());
+        let mut stream = Vec::new();
+        let mut body = Vec::new();
         crate::protobuf::put_bytes(&mut stream, 1, b"{a=\"b\"}");
         stream.extend(entry.repeat(count));
         crate::protobuf::put_bytes(&mut body, 1, &stream);

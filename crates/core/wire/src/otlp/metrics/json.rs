@@ -148,7 +148,8 @@ fn count(reader: &mut Reader<'_>) -> Result<u64, WireError> {
 }
 
 fn number_point<'a>(reader: &mut Reader<'a>) -> Result<NumberDataPoint<'a>, WireError> {
-    let (mut out, mut value) = (NumberDataPoint::default(), None);
+    let mut out = NumberDataPoint::default();
+    let mut value = None;
     while let Some(name) = reader.next_field()? {
         match name.as_ref() {
             name if reader.peek_token() == b'n' => {

@@ -369,8 +369,8 @@ pub(super) mod tests {
     #[test]
     fn a_request_means_the_same_in_both_encodings() {
         let rewritten = metrics(REQUEST.as_bytes()).unwrap();
-        let (of_json, of_proto) =
-            (json::metrics(REQUEST.as_bytes()).unwrap(), proto::metrics(&rewritten).unwrap());
+        let of_json = json::metrics(REQUEST.as_bytes()).unwrap();
+        let of_proto = proto::metrics(&rewritten).unwrap();
         // NaN is not equal to itself.
         assert_eq!(format!("{of_proto:?}"), format!("{of_json:?}"));
         let has = |bytes: &[u8]| rewritten.windows(bytes.len()).any(|window| window == bytes);
@@ -397,7 +397,8 @@ pub(super) mod tests {
     #[test]
     fn damaged_requests_are_refused() {
         for body in ["", "[]", r#"{"resourceMetrics": [{"#, r#"{"resourceMetrics": [{"resource": 5}]}"#] {
-            let (rewritten, decoded) = (metrics(body.as_bytes()), json::metrics(body.as_bytes()));
+            let rewritten = metrics(body.as_bytes());
+            let decoded = json::metrics(body.as_bytes());
             assert_eq!(rewritten.unwrap_err(), decoded.unwrap_err(), "{body}");
         }
         let start = r#"{"resourceMetrics":[{"resource":{"attributes":[{"value":"#;

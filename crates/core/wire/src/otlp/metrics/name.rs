@@ -102,7 +102,8 @@ pub(super) fn utf8_metric_name(
     type_suffix: TypeSuffix,
     has_suffixes: bool,
 ) -> Option<String> {
-    let (name, unit) = (String::from_utf8_lossy(name), String::from_utf8_lossy(unit));
+    let name = String::from_utf8_lossy(name);
+    let unit = String::from_utf8_lossy(unit);
     let mut suffixes = Vec::new();
     if has_suffixes {
         add_unit(&mut suffixes, &unit);

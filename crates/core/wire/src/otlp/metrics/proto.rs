@@ -16,7 +16,8 @@ use model::varint::{self, unzigzag};
 /// # Errors
 /// The errors of [`crate::otlp::proto::logs`].
 pub fn metrics(body: &[u8]) -> Result<MetricsData<'_>, WireError> {
-    let (mut out, budget) = (MetricsData::default(), &DecodeBudget::new(body.len()));
+    let mut out = MetricsData::default();
+    let budget = &DecodeBudget::new(body.len());
     let mut fields = FieldReader::new(body, "ExportMetricsServiceRequest");
     while let Some((number, value)) = fields.next_field()? {
         if number == 1 {

@@ -74,7 +74,8 @@ fn is_list(name: &str) -> bool {
 fn put_object(out: &mut Vec<u8>, message: &[u8], fields: &[Field], depth: usize) -> Result<(), WireError> {
     out.push(b'{');
     for Field(name, number, kind) in fields {
-        let (mut values, mut reader) = (Vec::new(), FieldReader::new(message, "request"));
+        let mut values = Vec::new();
+        let mut reader = FieldReader::new(message, "request");
         while let Some((found, value)) = reader.next_field()? {
             if found == *number {
                 unpack(value, kind, &mut values);

@@ -60,7 +60,9 @@ impl SeriesVisitor for Lines {
     }
 
     fn visit_metadata(&mut self, metadata: MetricMetadata<'_>) {
-        let (name, help, unit) = (text(metadata.name), text(metadata.help), text(metadata.unit));
+        let name = text(metadata.name);
+        let help = text(metadata.help);
+        let unit = text(metadata.unit);
         self.0.push(format!("{name}: {} {unit:?} {help:?}", metadata.kind.name()));
     }
 }
@@ -441,8 +443,9 @@ fn the_old_name_of_scopes_is_read_in_all_signals() {
                 .replace("scope", scope)
                 .into_bytes()
         };
-        let (metrics, logs, spans) =
-            (body("Metrics", "metrics"), body("Logs", "logRecords"), body("Spans", "spans"));
+        let metrics = body("Metrics", "metrics");
+        let logs = body("Logs", "logRecords");
+        let spans = body("Spans", "spans");
         [
             format!("{:?}", super::json::metrics(&metrics).unwrap()),
             format!("{:?}", crate::otlp::json::logs(&logs).unwrap()),
@@ -463,8 +466,10 @@ fn a_derived_instance_never_changes_and_gives_way_to_any_other() {
         let body = request(resource, json!([{"name": "m", "gauge": {"dataPoints": [point]}}]));
         translated(&body, &options).0.swap_remove(1)
     };
-    let (name, sdk) = (("service.name", "web"), ("telemetry.sdk.language", "nodejs"));
-    let (host, pid) = (("host.name", "web-1"), ("process.pid", "42"));
+    let name = ("service.name", "web");
+    let sdk = ("telemetry.sdk.language", "nodejs");
+    let host = ("host.name", "web-1");
+    let pid = ("process.pid", "42");
     assert_eq!(
         series(&[name, pid, host, sdk], &[]),
         "m{host_name=web-1,instance=3e5b502e1f5cb1f6,job=web} 1 @0"

@@ -145,7 +145,8 @@ impl<V: SeriesVisitor> Translator<'_, V> {
             return Ok(());
         }
         self.is_delta = !is_cumulative(&metric.data);
-        let (help, unit) = (metric.description.as_ref(), metric.unit.as_ref());
+        let help = metric.description.as_ref();
+        let unit = metric.unit.as_ref();
         self.visitor.visit_metadata(MetricMetadata { name: name.as_bytes(), kind, help, unit });
         match &metric.data {
             MetricData::None => Ok(()),

@@ -65,7 +65,8 @@ fn empty_messages_do_not_fill_the_memory() {
 #[test]
 fn empty_objects_do_not_fill_the_memory() {
     let objects = |count: usize| vec!["{}"; count].join(",");
-    let (many, few) = (objects(MANY), objects(1000));
+    let many = objects(MANY);
+    let few = objects(1000);
     let bodies = |items: &str, shapes: &[&str]| -> Vec<Vec<u8>> {
         shapes.iter().map(|shape| shape.replace('?', items).into_bytes()).collect()
     };

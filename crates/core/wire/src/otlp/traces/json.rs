@@ -21,7 +21,8 @@ type PendingScope = (InstrumentationScope, Vec<Span>);
 pub fn traces(body: &[u8]) -> Result<DecodedTraces, WireError> {
     let mut reader = Reader::new(body);
     let reader = &mut reader;
-    let (mut traces, mut invalid) = (DecodedTraces::default(), InvalidItems::default());
+    let mut traces = DecodedTraces::default();
+    let mut invalid = InvalidItems::default();
     while let Some(name) = next_member(reader)? {
         match name.as_ref() {
             b"resourceSpans" | b"resource_spans" | b"batches" => {
@@ -48,7 +49,8 @@ fn resource_spans(
     traces: &mut DecodedTraces,
     invalid: &mut InvalidItems,
 ) -> Result<(), WireError> {
-    let (mut resource, mut scopes) = (Resource::default(), Vec::<PendingScope>::new());
+    let mut resource = Resource::default();
+    let mut scopes = Vec::<PendingScope>::new();
     while let Some(name) = next_member(reader)? {
         match name.as_ref() {
             b"resource" => decode_resource(reader, &mut resource)?,
@@ -88,7 +90,8 @@ fn scope_spans(
     rejected: &mut RejectedSpans,
     invalid: &mut InvalidItems,
 ) -> Result<PendingScope, WireError> {
-    let (mut scope, mut spans) = (InstrumentationScope::default(), Vec::new());
+    let mut scope = InstrumentationScope::default();
+    let mut spans = Vec::new();
     while let Some(name) = next_member(reader)? {
         match name.as_ref() {
             b"scope" | b"instrumentationLibrary" | b"instrumentation_library" => {

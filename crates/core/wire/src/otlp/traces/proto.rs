@@ -13,7 +13,8 @@ use model::span::{Attributes, Event, InstrumentationScope, Link, Resource, Span}
 /// # Errors
 /// The errors of [`crate::otlp::proto::logs`].
 pub fn traces(body: &[u8]) -> Result<DecodedTraces, WireError> {
-    let (mut traces, budget) = (DecodedTraces::default(), DecodeBudget::new(body.len()));
+    let mut traces = DecodedTraces::default();
+    let budget = DecodeBudget::new(body.len());
     let mut invalid = InvalidItems::default();
     let mut fields = FieldReader::new(body, "ExportTraceServiceRequest");
     while let Some((number, value)) = fields.next_field()? {
@@ -30,7 +31,8 @@ fn resource_spans(
     traces: &mut DecodedTraces,
     invalid: &mut InvalidItems,
 ) -> Result<(), WireError> {
-    let (mut resource, mut scopes) = (Resource::default(), Vec::new());
+    let mut resource = Resource::default();
+    let mut scopes = Vec::new();
     let mut fields = FieldReader::new(bytes, "ResourceSpans");
     while let Some((number, value)) = fields.next_field()? {
         match number {
@@ -61,7 +63,8 @@ fn scope_spans(
     traces: &mut DecodedTraces,
     invalid: &mut InvalidItems,
 ) -> Result<(), WireError> {
-    let (mut scope, mut spans) = (InstrumentationScope::default(), Vec::new());
+    let mut scope = InstrumentationScope::default();
+    let mut spans = Vec::new();
     let mut fields = FieldReader::new(bytes, "ScopeSpans");
     while let Some((number, value)) = fields.next_field()? {
         match number {
@@ -98,7 +101,8 @@ fn decode_scope(
 }
 
 fn decode_span(bytes: &[u8], budget: &DecodeBudget) -> Result<SpanBuilder, WireError> {
-    let (mut builder, mut pairs) = (SpanBuilder::default(), AttributePairs::default());
+    let mut builder = SpanBuilder::default();
+    let mut pairs = AttributePairs::default();
     let mut fields = FieldReader::new(bytes, "Span");
     while let Some((number, value)) = fields.next_field()? {
         match number {
@@ -141,7 +145,8 @@ fn status(bytes: &[u8], span: &mut Span) -> Result<(), WireError> {
 }
 
 fn event(bytes: &[u8], budget: &DecodeBudget) -> Result<Event, WireError> {
-    let (mut out, mut pairs) = (Event::default(), AttributePairs::default());
+    let mut out = Event::default();
+    let mut pairs = AttributePairs::default();
     let mut fields = FieldReader::new(bytes, "Event");
     while let Some((number, value)) = fields.next_field()? {
         match number {
@@ -157,7 +162,8 @@ fn event(bytes: &[u8], budget: &DecodeBudget) -> Result<Event, WireError> {
 }
 
 fn link(bytes: &[u8], budget: &DecodeBudget, builder: &mut SpanBuilder) -> Result<Link, WireError> {
-    let (mut out, mut pairs) = (Link::default(), AttributePairs::default());
+    let mut out = Link::default();
+    let mut pairs = AttributePairs::default();
     let mut fields = FieldReader::new(bytes, "Link");
     while let Some((number, value)) = fields.next_field()? {
         match number {

@@ -115,7 +115,8 @@ impl Layout {
             exponent => 2f64.powi(exponent as i32 - 244),
         };
         let schema = reader.signed_number()? as i32;
-        let (positive, negative) = (spans(reader)?, spans(reader)?);
+        let positive = spans(reader)?;
+        let negative = spans(reader)?;
         let mut custom_values = Vec::new();
         if schema == CUSTOM_SCHEMA {
             // A custom bound is stored as its thousandths plus 1, or as 0 followed by a full float.
@@ -166,7 +167,8 @@ fn bounded(count: u64) -> Result<u64, WireError> {
 }
 
 fn spans(reader: &mut BitReader<'_>) -> Result<Vec<(i32, u32)>, WireError> {
-    let (mut spans, mut buckets) = (Vec::new(), 0u64);
+    let mut spans = Vec::new();
+    let mut buckets = 0u64;
     for _ in 0..bounded(reader.number()?)? {
         let length = bounded(reader.number()?)?;
         buckets = bounded(buckets + length)?;
@@ -190,7 +192,8 @@ impl Counts {
             let buckets = (0..buckets).map(bucket).collect::<Result<_, WireError>>()?;
             return Ok((Self::Integers { count, zero_count, buckets }, sum));
         }
-        let (count, zero_count) = (XorState::new(reader.float()?), XorState::new(reader.float()?));
+        let count = XorState::new(reader.float()?);
+        let zero_count = XorState::new(reader.float()?);
         let sum = XorState::new(reader.float()?);
         let bucket = |_| Ok(XorState::new(reader.float()?));
         let buckets = (0..buckets).map(bucket).collect::<Result<_, WireError>>()?;

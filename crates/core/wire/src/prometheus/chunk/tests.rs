@@ -65,7 +65,8 @@ fn histograms() {
     };
     let times: Vec<_> = found.iter().map(|(ts_ms, _)| *ts_ms).collect();
     assert_eq!(times, [1000, 1015, 1030]);
-    let (first, second) = (&found[0].1, &found[1].1);
+    let first = &found[0].1;
+    let second = &found[1].1;
     assert_eq!((first.schema, first.count, first.zero_count, first.sum), (3, 3.0, 1.0, 2.5));
     assert_eq!((&first.positive.spans, &first.positive.counts), (&vec![(1, 2)], &vec![1.0, 2.0]));
     assert_eq!(first.zero_threshold, 2f64.powi(-243));

@@ -66,7 +66,9 @@ pub fn decode(data: &[u8]) -> Result<Vec<(i64, f64)>, WireError> {
     let mut reader = BitReader::new(data);
     let count = reader.bits(16)?;
     let mut samples = Vec::new();
-    let (mut ts_ms, mut delta, mut state) = (0i64, 0i64, XorState::default());
+    let mut ts_ms = 0i64;
+    let mut delta = 0i64;
+    let mut state = XorState::default();
     for at in 0..count {
         let value = match at {
             0 => {
@@ -100,8 +102,10 @@ pub fn encode(samples: &[(i64, f64)]) -> Vec<u8> {
     let mut writer = BitWriter::after(bytes);
     writer.put(first.to_bits(), 64);
     // No change has 64 leading zeros, so the first change always writes its own position and length.
-    let (mut bits, mut place) = (first.to_bits(), (64, 0));
-    let (mut last_ms, mut last_delta) = (*first_ms, 0i64);
+    let mut bits = first.to_bits();
+    let mut place = (64, 0);
+    let mut last_ms = *first_ms;
+    let mut last_delta = 0i64;
     for (at, (ts_ms, value)) in rest.iter().take(usize::from(count) - 1).enumerate() {
         let delta = ts_ms.wrapping_sub(last_ms);
         match at {
@@ -140,7 +144,8 @@ fn put_value(writer: &mut BitWriter, changed: u64, place: &mut (u32, u32)) {
     if changed == 0 {
         return writer.put(0, 1);
     }
-    let (leading, trailing) = (changed.leading_zeros().min(31), changed.trailing_zeros());
+    let leading = changed.leading_zeros().min(31);
+    let trailing = changed.trailing_zeros();
     if leading >= place.0 && trailing >= place.1 {
         writer.put(0b10, 2);
         return writer.put(changed >> place.1, 64 - place.0 - place.1);

@@ -13,10 +13,13 @@ use model::varint::unzigzag;
 /// [`base::ErrorKind::Invalid`] for damaged bytes.
 pub fn decode(data: &[u8]) -> Result<Vec<(i64, f64)>, WireError> {
     let mut reader = BitReader::new(data);
-    let (count, start_header) = (reader.bits(16)?, reader.bits(8)?);
+    let count = reader.bits(16)?;
+    let start_header = reader.bits(8)?;
     let mut samples = Vec::new();
     // The state holds the last value that was not a stale marker.
-    let (mut ts_ms, mut delta, mut state) = (0i64, 0i64, XorState::default());
+    let mut ts_ms = 0i64;
+    let mut delta = 0i64;
+    let mut state = XorState::default();
     for at in 0..count {
         let (change, value) = match at {
             0 => {

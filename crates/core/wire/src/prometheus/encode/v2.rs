@@ -51,7 +51,8 @@ impl RequestV2 {
             });
         }
         if let Some(metadata) = metadata {
-            let (help, unit) = (self.symbol(metadata.help), self.symbol(metadata.unit));
+            let help = self.symbol(metadata.help);
+            let unit = self.symbol(metadata.unit);
             put_message(&mut out, 5, |out| {
                 put_varint(out, 1, metadata.kind as u64);
                 put_varint(out, 3, help);

@@ -203,7 +203,8 @@ fn fields<'a>(messages: &[&'a [u8]], number: u32) -> Vec<&'a [u8]> {
 fn resource_scope_and_status_are_sent_even_if_they_are_empty() {
     let span = |id, status| Span { trace_id: [7; 16], span_id: [id; 8], status, ..Span::default() };
     let scopes = [ScopeSpans { origin: Origin::default(), spans: vec![span(1, 2), span(2, 0), span(3, 1)] }];
-    let (v1, v2) = (trace_proto(&scopes), trace_v2_proto(&scopes, &ResponseStatus::default()));
+    let v1 = trace_proto(&scopes);
+    let v2 = trace_v2_proto(&scopes, &ResponseStatus::default());
     for trace in [&v1[..], fields(&[&v2], 1)[0]] {
         let resource_spans = fields(&[trace], 1);
         let scope_spans = fields(&resource_spans, 2);

@@ -123,7 +123,8 @@ impl IngestRuleStore {
             // A removal must work also while other rules are invalid, as after the loss of the hash key.
             if !matches!(edit, Edit::Remove(_)) {
                 self.check_growth(tenant, &before, content.rules.len(), text.len() as u64)?;
-                let (all, key) = (self.after_file_rules(tenant, &before, content.rules)?, key.clone());
+                let all = self.after_file_rules(tenant, &before, content.rules)?;
+                let key = key.clone();
                 base::task::run_blocking(move || RuleSet::compile(&all, &key).map(drop)).await?;
             }
             if !turn.replace(before.version, text.as_bytes()).await? {
@@ -135,7 +136,8 @@ impl IngestRuleStore {
     }
 
     fn check_growth(&self, tenant: &Tenant, before: &RuleList, count: usize, bytes: u64) -> Result<()> {
-        let (kind, added_bytes) = (ObjectKind::IngestRule, bytes.saturating_sub(before.text_bytes));
+        let kind = ObjectKind::IngestRule;
+        let added_bytes = bytes.saturating_sub(before.text_bytes);
         if count > before.rules.len() {
             self.quotas.check_count(tenant, kind, count)?;
         }
@@ -152,7 +154,8 @@ impl IngestRuleStore {
         before: &RuleList,
         rules: Vec<IngestRule>,
     ) -> Result<Vec<IngestRule>> {
-        let (mut all, mut names) = (configured_rules(&self.quotas.limits(tenant))?, HashSet::new());
+        let mut all = configured_rules(&self.quotas.limits(tenant))?;
+        let mut names = HashSet::new();
         for IngestRule { name, .. } in &rules {
             let is_in = |rules: &[IngestRule]| rules.iter().any(|rule| rule.name == *name);
             let problem = if !names.insert(name) {

@@ -112,8 +112,10 @@ async fn start_in_an_outage(
     with_new_disk: Result<&str, ErrorKind>,
 ) {
     for outage in [Connection::Refuses, Connection::Hangs] {
-        let (objects, disk) = (Bucket::memory(), Bucket::memory());
-        let (running, stopped) = (Node::fresh(&objects), Node::start(&objects, &disk, Connection::Works));
+        let objects = Bucket::memory();
+        let disk = Bucket::memory();
+        let running = Node::fresh(&objects);
+        let stopped = Node::start(&objects, &disk, Connection::Works);
         running.edit(Edit::Add(rule("a")), None).await.unwrap();
         sleep(Duration::from_secs(30)).await;
         drop(stopped);
@@ -135,7 +137,8 @@ async fn start_in_an_outage(
 
 #[tokio::test(start_paused = true)]
 async fn a_rule_keeps_its_times_while_others_change() {
-    let (documents, clock) = (Documents::open(&Bucket::memory(), StateKind::IngestRules), Clock::manual(0));
+    let documents = Documents::open(&Bucket::memory(), StateKind::IngestRules);
+    let clock = Clock::manual(0);
     let store = IngestRuleStore::new(documents, Quotas::default(), clock.clone());
     let changed = IngestRule { description: "new".into(), ..rule("a") };
     for edit in [Edit::Add(rule("a")), Edit::Add(rule("b")), Edit::Set("a".into(), changed)] {
@@ -162,7 +165,8 @@ async fn the_first_format_stays_readable_and_an_unknown_one_stops_pushes_until_i
     assert_eq!(node.names("old").await.unwrap(), "a");
     for tenant in ["fake", "torn"] {
         assert_eq!(node.names(tenant).await, Err(ErrorKind::Unavailable));
-        let (id, edit) = (Tenant::new(tenant).unwrap(), Edit::ReplaceAll(vec![rule("a")]));
+        let id = Tenant::new(tenant).unwrap();
+        let edit = Edit::ReplaceAll(vec![rule("a")]);
         node.store.edit(&id, &edit, Some(1), "anna", &HashKey::default()).await.unwrap().unwrap();
         assert_eq!(node.names(tenant).await.unwrap(), "a");
         let written = golden.replace(r#""updated_by""#, r#""saved_ns":{"a":[7]},"updated_by""#);
@@ -172,7 +176,8 @@ async fn the_first_format_stays_readable_and_an_unknown_one_stops_pushes_until_i
 
 #[tokio::test(start_paused = true)]
 async fn twenty_writers_succeed_and_a_removed_tenant_starts_anew() {
-    let (objects, tenant) = (Bucket::memory(), Tenant::single());
+    let objects = Bucket::memory();
+    let tenant = Tenant::single();
     let nodes = [(); 2].map(|()| Node::fresh(&objects));
     let set = |client: usize| {
         let rule = IngestRule { description: client.to_string(), ..rule("a") };

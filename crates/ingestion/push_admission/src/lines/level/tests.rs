@@ -192,7 +192,8 @@ fn set(pairs: &[(&str, &str)]) -> MetadataSet {
 fn hints_count_before_the_text() {
     let detector = detector();
     let level = |label: Option<&'static str>, own: &[(&str, &str)], shared: &[(&str, &str)]| {
-        let (own, shared) = (set(own), set(shared));
+        let own = set(own);
+        let shared = set(shared);
         let label = label.map(str::as_bytes);
         let level = detector.level(label, detector.hints(&own), detector.hints(&shared), b"level=debug");
         String::from_utf8(level.to_vec()).unwrap()
@@ -241,8 +242,8 @@ fn naive_words(line: &[u8]) -> &'static str {
             if found.to_ascii_lowercase() != word && found != word {
                 continue;
             }
-            let (before, behind): (String, String) =
-                (chars[..start].iter().collect(), chars[end..].iter().collect());
+            let before: String = chars[..start].iter().collect();
+            let behind: String = chars[end..].iter().collect();
             let is_level = before.ends_with(['.', ':'])
                 && behind.starts_with(':')
                 && found == found.to_ascii_uppercase();
@@ -280,7 +281,8 @@ proptest! {
         line in "(level|Lvl|severity|x|=|=|==|\"| |\\\\|warn|info|é|trace me|some longer text ){0,24}",
     ) {
         let detector = detector();
-        let (text, fields) = (line.as_bytes(), &detector.fields);
+        let text = line.as_bytes();
+        let fields = &detector.fields;
         let field = text.contains(&b'=').then(|| logfmt::find(text, fields)).flatten().and_then(canonical);
         prop_assert_eq!(detector.of_text(text), field.unwrap_or_else(|| naive_words(text)));
     }

@@ -102,7 +102,8 @@ impl Search<'_> {
                     }
                     // Most levels stand near the start. Only a field can still change the result.
                     if self.found.is_some() {
-                        let (line, from) = (self.line, start + BLOCK);
+                        let line = self.line;
+                        let from = start + BLOCK;
                         return memchr::memchr_iter(b'=', &line[from + 1..]).all(|at| self.check(from + at));
                     }
                 }

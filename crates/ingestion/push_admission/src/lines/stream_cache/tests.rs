@@ -36,7 +36,8 @@ fn pushed(
 
 #[test]
 fn cached_streams_are_admitted_like_new_ones() {
-    let (limits, streams) = (Arc::new(Limits::default()), StreamCache::default());
+    let limits = Arc::new(Limits::default());
+    let streams = StreamCache::default();
     let body = body(&[&[("app", "a"), ("level", "warn")], &[("app", "b")]]);
     let first = pushed(&body, "t", &limits, &streams).unwrap();
     assert_eq!(streams.0.len(), 2);
@@ -51,7 +52,8 @@ fn cached_streams_are_admitted_like_new_ones() {
 
 #[test]
 fn labels_are_checked_again_for_other_limits_and_tenants() {
-    let (wide, streams) = (Arc::new(Limits::default()), StreamCache::default());
+    let wide = Arc::new(Limits::default());
+    let streams = StreamCache::default();
     let body = body(&[&[("app", "a"), ("env", "b")]]);
     assert_eq!(pushed(&body, "t", &wide, &streams).unwrap().batch.row_count(), 1);
     let narrow = Arc::new(Limits { max_label_names_per_series: 1, ..Limits::default() });
@@ -66,7 +68,8 @@ fn labels_are_checked_again_for_other_limits_and_tenants() {
 
 #[test]
 fn invalid_labels_reject_only_their_stream() {
-    let (limits, streams) = (Arc::new(Limits::default()), StreamCache::default());
+    let limits = Arc::new(Limits::default());
+    let streams = StreamCache::default();
     let known = snap::raw::Decoder::new().decompress_vec(&body(&[&[("app", "a")]])).unwrap();
     pushed(&body(&[&[("app", "a")]]), "t", &limits, &streams).unwrap();
     let mut both = known.clone();
@@ -85,7 +88,8 @@ fn field(number: u8, bytes: &[u8]) -> Vec<u8> {
 
 #[test]
 fn errors_of_the_body_come_before_those_of_labels() {
-    let (limits, streams) = (Arc::new(Limits::default()), StreamCache::default());
+    let limits = Arc::new(Limits::default());
+    let streams = StreamCache::default();
     let stream =
         |labels: &str, entry: &[u8]| field(1, &[field(1, labels.as_bytes()), field(2, entry)].concat());
     let mut seconds = vec![8];
@@ -127,7 +131,8 @@ proptest! {
         }).collect();
         let body = wire::loki::encode::push_body(&streams);
         let message = snap::raw::Decoder::new().decompress_vec(&body).unwrap();
-        let (limits, tenant) = (Arc::new(Limits::default()), Tenant::new("t").unwrap());
+        let limits = Arc::new(Limits::default());
+        let tenant = Tenant::new("t").unwrap();
         let known = StreamCache::default();
         let policies = &Default::default();
         let context = crate::lines::AdmissionContext {

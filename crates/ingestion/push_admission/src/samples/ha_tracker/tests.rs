@@ -2,7 +2,8 @@ use super::*;
 
 #[test]
 fn another_replica_takes_over_when_the_accepted_one_is_silent() {
-    let (tracker, tenant) = (HaTracker::default(), Tenant::single());
+    let tracker = HaTracker::default();
+    let tenant = Tenant::single();
     let accepts = |cluster: &[u8], replica: &[u8], second: i64| {
         tracker.accepts(&tenant, cluster, replica, second * SECOND_NS)
     };
@@ -19,7 +20,8 @@ fn another_replica_takes_over_when_the_accepted_one_is_silent() {
 
 #[test]
 fn the_number_of_clusters_is_bounded() {
-    let (tracker, tenant) = (HaTracker::default(), Tenant::single());
+    let tracker = HaTracker::default();
+    let tenant = Tenant::single();
     for cluster in 0..CLUSTERS_MAX + 10 {
         assert!(tracker.accepts(&tenant, &cluster.to_le_bytes(), b"a", 0));
     }
@@ -30,7 +32,8 @@ fn the_number_of_clusters_is_bounded() {
 
 #[test]
 fn elections_are_shared_and_survive_a_restart() {
-    let (first, tenant) = (HaTracker::default(), Tenant::single());
+    let first = HaTracker::default();
+    let tenant = Tenant::single();
     assert!(first.accepts(&tenant, b"c1", b"a", 100 * SECOND_NS));
     let restarted = HaTracker::default();
     restarted.merge(&first.elections());
@@ -50,7 +53,9 @@ fn elections_are_shared_and_survive_a_restart() {
 
 #[test]
 fn an_outdated_election_does_not_replace_a_replica_that_was_elected_again() {
-    let (current, outdated, tenant) = (HaTracker::default(), HaTracker::default(), Tenant::single());
+    let current = HaTracker::default();
+    let outdated = HaTracker::default();
+    let tenant = Tenant::single();
     let elect = |replica: &[u8], second: i64| {
         assert!(current.accepts(&tenant, b"c1", replica, second * SECOND_NS));
         current.elections()

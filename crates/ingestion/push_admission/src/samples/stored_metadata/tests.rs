@@ -13,7 +13,8 @@ async fn metadata_survive_a_restart_and_are_shared_by_nodes() {
         let metrics = MetadataByMetric::from([(name.to_owned(), metadata(help))]);
         node.state.metric_metadata.put(&Tenant::single(), metrics);
     };
-    let (a, b) = (node(), node());
+    let a = node();
+    let b = node();
     put(&a, "hits_total", "Hits.");
     put(&b, "misses_total", "Misses.");
     a.save().await;
@@ -25,7 +26,8 @@ async fn metadata_survive_a_restart_and_are_shared_by_nodes() {
     let expected = [("hits_total", "All hits."), ("misses_total", "Misses.")];
     assert_eq!(all, expected.map(|(name, help)| (name.to_owned(), metadata(help))));
     assert!(a.state.metric_metadata.take_changed().is_empty(), "nothing is stored again without a change");
-    let (versions, other) = (documents.versions("").await.unwrap(), node());
+    let versions = documents.versions("").await.unwrap();
+    let other = node();
     put(&other, "hits_total", "Hits.");
     other.save().await;
     assert_eq!(documents.versions("").await.unwrap(), versions, "another node has stored the same");

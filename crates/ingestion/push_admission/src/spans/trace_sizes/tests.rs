@@ -2,7 +2,8 @@ use super::*;
 
 #[test]
 fn full_traces_are_rejected_until_they_are_dropped() {
-    let (sizes, tenant) = (TraceSizes::default(), Tenant::single());
+    let sizes = TraceSizes::default();
+    let tenant = Tenant::single();
     let add = |trace: u8, bytes, now_ns| sizes.try_add(&tenant, [trace; 16], bytes, 100, now_ns);
     assert!(add(1, 60, 0) && add(1, 40, 0));
     assert!(!add(1, 1, 0), "full");
@@ -16,7 +17,8 @@ fn full_traces_are_rejected_until_they_are_dropped() {
 
 #[test]
 fn memory_is_bounded() {
-    let (sizes, tenant) = (TraceSizes::default(), Tenant::single());
+    let sizes = TraceSizes::default();
+    let tenant = Tenant::single();
     for trace in 0..250_000u128 {
         sizes.try_add(&tenant, trace.to_be_bytes(), 1, 100, 0);
     }

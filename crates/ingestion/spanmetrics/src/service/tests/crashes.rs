@@ -21,7 +21,8 @@ struct Store {
 
 impl Append for Store {
     fn append(&self, batch: Batch) -> BoxFuture<'_, Result<Ack>> {
-        let (mut series, state) = (self.series.lock(), self.state.load(Ordering::Relaxed));
+        let mut series = self.series.lock();
+        let state = self.state.load(Ordering::Relaxed);
         for stream in batch.streams().filter(|_| state != LOSES_BATCH) {
             let samples = series.entry(stream.labels.to_string()).or_default();
             let floats = stream.rows().filter(|row| row.metadata.is_empty());
@@ -49,9 +50,11 @@ impl Store {
 
 /// A root span of the service `shop`, or a client's span that waits for its server.
 fn span_at(id: u64, name: &str, is_client: bool, end_ns: i64) -> Batch {
-    let (span_id, kind) = (id.to_le_bytes(), if is_client { 3 } else { 2 });
+    let span_id = id.to_le_bytes();
+    let kind = if is_client { 3 } else { 2 };
     let span = Span { trace_id: [1; 16], span_id, kind, name: name.to_owned(), ..Span::default() };
-    let (mut body, mut origin) = (Vec::new(), Origin::default());
+    let mut body = Vec::new();
+    let mut origin = Origin::default();
     span.encode_body(&mut body);
     origin.resource.attributes = vec![("service.name".to_owned(), Value::String("shop".to_owned()))];
     let mut batch = BatchBuilder::new(Tenant::single(), Signal::Span, 0);
@@ -81,8 +84,11 @@ fn journal_bytes(data: &Path) -> Vec<u8> {
 #[tokio::test]
 async fn acknowledged_spans_count_once_after_crashes() {
     for seed in 0..8u64 {
-        let (store, clock, data) = (Arc::default(), Clock::manual(SECOND_NS), tempfile::tempdir().unwrap());
-        let (mut metrics, mut draws) = (start(&store, &clock, data.path()), seed << 32);
+        let store = Arc::default();
+        let clock = Clock::manual(SECOND_NS);
+        let data = tempfile::tempdir().unwrap();
+        let mut metrics = start(&store, &clock, data.path());
+        let mut draws = seed << 32;
         let mut below = |limit: u64| {
             draws += 1;
             fingerprint(&draws.to_le_bytes()) % limit
@@ -125,7 +131,9 @@ async fn a_start_warns_only_of_what_is_lost() {
         (true, false, Some("while spans waited")),
         (false, true, Some("failure of the machine")),
     ] {
-        let (store, clock, data) = (Arc::default(), Clock::manual(0), tempfile::tempdir().unwrap());
+        let store = Arc::default();
+        let clock = Clock::manual(0);
+        let data = tempfile::tempdir().unwrap();
         push(&start(&store, &clock, data.path()), &span_at(1, "route", is_client, clock.now_ns())).await;
         if has_rebooted {
             std::fs::write(data.path().join("counting-spans"), "another boot").unwrap();
@@ -142,7 +150,9 @@ async fn a_start_warns_only_of_what_is_lost() {
 
 #[tokio::test]
 async fn a_journal_stays_small_without_collections_and_goes_with_its_tenant() {
-    let (store, clock, data) = (Arc::default(), Clock::manual(0), tempfile::tempdir().unwrap());
+    let store = Arc::default();
+    let clock = Clock::manual(0);
+    let data = tempfile::tempdir().unwrap();
     let metrics = start(&store, &clock, data.path());
     push(&metrics, &span_at(0, "only once", false, clock.now_ns())).await;
     for id in 1..15_000 {

@@ -37,7 +37,8 @@ impl Append for Store {
 impl Store {
     /// The increases of the late series with all `parts` in their labels, by time, and the number of these series.
     fn increases(&self, parts: &[&str]) -> (BTreeMap<i64, f64>, usize) {
-        let (all, mut increases) = (self.series.lock(), BTreeMap::new());
+        let all = self.series.lock();
+        let mut increases = BTreeMap::new();
         let is_wanted =
             |labels: &str| labels.contains("late-") && parts.iter().all(|part| labels.contains(part));
         let wanted: Vec<_> = all.iter().filter(|(labels, _)| is_wanted(labels)).collect();
@@ -59,7 +60,8 @@ fn span_at(id: u64, kind: u8, end_ns: i64) -> Batch {
     let text = |name: &str, value: &str| vec![(name.to_owned(), Value::String(value.to_owned()))];
     let attributes = text("peer.service", "bank");
     let span = Span { trace_id: [1; 16], span_id: id.to_le_bytes(), kind, attributes, ..Span::default() };
-    let (mut body, mut origin) = (Vec::new(), Origin::default());
+    let mut body = Vec::new();
+    let mut origin = Origin::default();
     span.encode_body(&mut body);
     origin.resource.attributes = text("service.name", "shop");
     let mut batch = BatchBuilder::new(Tenant::single(), Signal::Span, 0);
@@ -69,7 +71,8 @@ fn span_at(id: u64, kind: u8, end_ns: i64) -> Batch {
 }
 
 fn start(limits: TenantLimits) -> (SpanMetrics, Arc<Store>, Clock) {
-    let (store, clock) = (Arc::<Store>::default(), Clock::manual(START_NS));
+    let store = Arc::<Store>::default();
+    let clock = Clock::manual(START_NS);
     let metrics = SpanMetrics::new(store.clone(), limits, clock.clone(), Registry::default(), None);
     metrics.set_slos([(&Tenant::single(), "shop", None)].into_iter());
     (metrics, store, clock)
@@ -79,7 +82,9 @@ fn start(limits: TenantLimits) -> (SpanMetrics, Arc<Store>, Clock) {
 async fn late_spans_count_once_at_their_own_time() {
     for seed in 0..6u64 {
         let (metrics, store, clock) = start(Limits::default().fixed());
-        let (mut expected, mut sent, mut draws) = (BTreeMap::<i64, f64>::new(), Vec::new(), seed << 32);
+        let mut expected = BTreeMap::<i64, f64>::new();
+        let mut sent = Vec::new();
+        let mut draws = seed << 32;
         let mut below = |limit: i64| {
             draws += 1;
             (fingerprint(&draws.to_le_bytes()) % limit as u64) as i64

@@ -40,7 +40,8 @@ fn the_team_of_the_resource_wins_over_an_attribute_of_a_span() {
 
 #[test]
 fn an_attribute_is_found_under_its_other_names_unless_they_are_configured_too() {
-    let (former, current) = ("http.method", "http.request.method");
+    let former = "http.method";
+    let current = "http.request.method";
     for (configured, sent, expected) in [
         (&[former][..], current, "http_method=GET"),
         (&[current], former, "http_request_method=GET"),

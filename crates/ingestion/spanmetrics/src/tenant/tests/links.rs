@@ -60,7 +60,8 @@ fn each_received_message_is_one_request_whatever_its_lag_and_its_nodes() {
         let mut expected = BTreeMap::<String, f64>::new();
         for id in 101..105 {
             let mut messages = Vec::from_iter((0..=below(4)).map(|_| 1 + below(6) as u8));
-            let (service, mut span) = (["mail", "bill"][below(2)], consumer(id, &messages));
+            let service = ["mail", "bill"][below(2)];
+            let mut span = consumer(id, &messages);
             if below(3) == 0 {
                 // The first producer is the parent, with or without a link to it.
                 let parent = producer(messages[0]);
@@ -81,12 +82,14 @@ fn each_received_message_is_one_request_whatever_its_lag_and_its_nodes() {
 #[test]
 fn a_link_may_lead_to_a_span_that_is_no_producer() {
     let expected = BTreeMap::from([(edge("shop", "mail"), 1.0)]);
-    let (sent, received) = (("shop", Span { kind: INTERNAL, ..producer(1) }), ("mail", consumer(2, &[1])));
+    let sent = ("shop", Span { kind: INTERNAL, ..producer(1) });
+    let received = ("mail", consumer(2, &[1]));
     assert_eq!(requests(&[sent.clone(), received.clone()]), expected);
     assert_eq!(requests(&[received.clone(), sent]), expected);
     assert!(requests(std::slice::from_ref(&received)).is_empty(), "its caller is unknown, but no user");
 
-    let (client, server) = (("shop", span(1, 9, CLIENT, &[])), ("queue", span(3, 1, SERVER, &[])));
+    let client = ("shop", span(1, 9, CLIENT, &[]));
+    let server = ("queue", span(3, 1, SERVER, &[]));
     let expected = [(edge("shop", "mail"), 1.0), ("client=shop,server=queue".to_owned(), 1.0)].into();
     assert_eq!(requests(&[client.clone(), received.clone(), server.clone()]), expected);
     assert_eq!(requests(&[received, client, server]), expected);

@@ -264,7 +264,10 @@ struct KeyPair<'a> {
 /// Parses the `name="value"` pairs of a group key. For example, `{}/{severity="page"}:{user="7"}` has the
 /// pairs `severity` and `user`.
 fn key_pairs(key: &str) -> Vec<KeyPair<'_>> {
-    let (mut pairs, mut name_start, mut value_start, mut is_escaped) = (Vec::new(), 0, None, false);
+    let mut pairs = Vec::new();
+    let mut name_start = 0;
+    let mut value_start = None;
+    let mut is_escaped = false;
     for (at, character) in key.char_indices() {
         match (value_start, character) {
             (None, '{' | ',') => name_start = at + 1,

@@ -29,7 +29,8 @@ fn rows(lines: &str, ts_ns: i64) -> RowColumns {
 
 /// The lines that `request` leaves of `lines` in the alert history.
 fn after(signal: Signal, request: &Arc<RowDeletion>, lines: &str, ts_ns: i64) -> Vec<String> {
-    let (labels, mut rows) = (OwnStream::AlertHistory.labels(), rows(lines, ts_ns));
+    let labels = OwnStream::AlertHistory.labels();
+    let mut rows = rows(lines, ts_ns);
     if let Some(rewrite) = AlertLogRewrite::of(signal, request).unwrap() {
         rows = rewrite.apply(labels.as_ref(), &rows).unwrap_or(rows);
         assert!(rewrite.apply(labels.as_ref(), &rows).is_none(), "a rewritten block is not rewritten again");

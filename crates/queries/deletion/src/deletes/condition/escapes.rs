@@ -34,7 +34,9 @@ fn url_unescaped(text: &str) -> Option<String> {
 fn json_unescaped(text: &str) -> Option<String> {
     /// Lengths of an escaped surrogate pair, of another escaped code point, and of a short escape.
     const ESCAPE_BYTES: [usize; 3] = [12, 6, 2];
-    let (mut plain, mut rest, mut is_changed) = (String::new(), text, false);
+    let mut plain = String::new();
+    let mut rest = text;
+    let mut is_changed = false;
     while let Some(at) = rest.find('\\') {
         let before;
         (before, rest) = rest.split_at(at);

@@ -42,8 +42,8 @@ fn each_chosen_line_passes_a_prefilter_and_few_others_do() {
         "user=17",
         "",
     ];
-    let (with, without) =
-        (Labels::from_pairs([("app", "a"), ("user", "7")]), Labels::from_pairs([("app", "a")]));
+    let with = Labels::from_pairs([("app", "a"), ("user", "7")]);
+    let without = Labels::from_pairs([("app", "a")]);
     // The number of the texts that pass a prefilter without labels and metadata.
     for (stages, passing) in [
         (r#"|= "user=7""#, 1),
@@ -59,7 +59,8 @@ fn each_chosen_line_passes_a_prefilter_and_few_others_do() {
     ] {
         let query = format!(r#"{{app="a"}} {stages}"#);
         let deletion = RowDeletion::new(Signal::Line, &Tenant::single(), &query, TimeRange::ALL).unwrap();
-        let (prefilters, mut chosen) = (deletion.prefilters(), 0);
+        let prefilters = deletion.prefilters();
+        let mut chosen = 0;
         for (labels, metadata) in [(&without, &without), (&with, &without), (&without, &with)] {
             let mut passed = 0;
             for text in texts {

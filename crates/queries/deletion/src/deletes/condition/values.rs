@@ -184,7 +184,8 @@ fn passes_text(pipeline: &Pipeline, text: &str) -> bool {
 
 /// Whether a row of the stream with `labels` passes `pipeline` without an error.
 pub(super) fn passes(pipeline: &Pipeline, labels: &Labels, row: RowRef<'_>) -> bool {
-    let (pipeline, mut scratch) = (pipeline.for_stream(labels), Scratch::default());
+    let pipeline = pipeline.for_stream(labels);
+    let mut scratch = Scratch::default();
     let line = pipeline.line(&mut scratch, row);
     line.is_some_and(|mut line| line.labels().get(ERROR_LABEL).is_none())
 }

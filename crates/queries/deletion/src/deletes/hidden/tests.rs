@@ -58,7 +58,8 @@ async fn push(store: &MemoryStore, received_ns: i64, app: &str, texts: &[&str]) 
 
 #[tokio::test]
 async fn requests_hide_their_lines_at_once() {
-    let (store, tenant) = (Arc::new(MemoryStore::new()), Tenant::single());
+    let store = Arc::new(MemoryStore::new());
+    let tenant = Tenant::single();
     push(&store, 0, "a", &["one", "two"]).await;
     push(&store, 0, "b", &["one", "three"]).await;
     let bucket = Bucket::memory();
@@ -88,7 +89,9 @@ async fn requests_hide_their_lines_at_once() {
 
 #[tokio::test]
 async fn the_first_query_after_a_pause_or_a_restart_in_an_outage_knows_the_requests() {
-    let (store, bucket, copy) = (Arc::new(MemoryStore::new()), Bucket::memory(), Bucket::memory());
+    let store = Arc::new(MemoryStore::new());
+    let bucket = Bucket::memory();
+    let copy = Bucket::memory();
     push(&store, 0, "a", &["one", "two"]).await;
     let clock = Clock::manual(1_000_000);
     let start = |connection| {
@@ -120,7 +123,8 @@ async fn the_first_query_after_a_pause_or_a_restart_in_an_outage_knows_the_reque
 
 #[tokio::test]
 async fn filters_see_the_alert_history_as_a_request_for_traces_has_rewritten_it() {
-    let (store, tenant) = (Arc::new(MemoryStore::new()), Tenant::single());
+    let store = Arc::new(MemoryStore::new());
+    let tenant = Tenant::single();
     let line = r#"{"annotations":{"evidence":"ada"},"labels":{"user":"7"}}"#;
     OwnStream::AlertHistory.write(&*store, &tenant, &[(1, line.to_owned())], 1).await.unwrap();
     push(&store, 0, "a", &["ada"]).await;
@@ -166,7 +170,8 @@ fn selectors_that_contradict_each_other_share_no_stream() {
 #[tokio::test]
 async fn a_dry_run_counts_the_lines_that_its_request_hides_and_says_when_it_is_cut() {
     use crate::deletes::preview::{DryRun, MatchingRows, READ_BYTES_MAX};
-    let (store, tenant) = (Arc::new(MemoryStore::new()), Tenant::single());
+    let store = Arc::new(MemoryStore::new());
+    let tenant = Tenant::single();
     push(&store, 0, "a", &[r#"{"app":"b"}"#, r#"{"user":"7"}"#, r#"{"user":"7","cut"#, "user=7", "other"])
         .await;
     push(&store, 0, "b", &[r#"{"app":"b"}"#, r#"{"user":7}"#]).await;
@@ -182,7 +187,8 @@ async fn a_dry_run_counts_the_lines_that_its_request_hides_and_says_when_it_is_c
     let queries = queries.map(|query| (Signal::Line, query));
     let store_of = |_: Signal| -> Arc<dyn Select> { visible.clone() };
     let count = async |read_bytes_max| {
-        let (budget, pool) = (ByteBudget::unbounded("test"), Pool::inline());
+        let budget = ByteBudget::unbounded("test");
+        let pool = Pool::inline();
         let dry_run = DryRun { tenant: tenant.clone(), range: TimeRange::ALL, budget, pool, read_bytes_max };
         dry_run.count(&queries, &store_of).await.unwrap()
     };
@@ -202,7 +208,8 @@ async fn a_dry_run_counts_the_lines_that_its_request_hides_and_says_when_it_is_c
 
 #[tokio::test]
 async fn filters_and_projections_apply_to_all_streams_that_are_read_beside_a_rewritten_one() {
-    let (store, tenant) = (Arc::new(MemoryStore::new()), Tenant::single());
+    let store = Arc::new(MemoryStore::new());
+    let tenant = Tenant::single();
     let lines = [(1, r#"{"state":"wanted"}"#.to_owned()), (2, r#"{"state":"other"}"#.to_owned())];
     for stream in [OwnStream::AlertHistory, OwnStream::Audit] {
         stream.write(&*store, &tenant, &lines, 1).await.unwrap();

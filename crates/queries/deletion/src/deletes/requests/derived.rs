@@ -66,7 +66,8 @@ impl DeleteRequests {
     /// Sends the holders the requests that they have not received yet. After a failure, the next call tries again.
     pub(crate) async fn hide_derived(&self) {
         let Some(holders) = self.holders() else { return };
-        let (mut had_failed, mut failure) = (self.derived.has_failed.lock().await, None);
+        let mut had_failed = self.derived.has_failed.lock().await;
+        let mut failure = None;
         if !self.derived.has_changed.swap(false, Ordering::Relaxed) && !*had_failed {
             return;
         }
@@ -93,8 +94,10 @@ impl DeleteRequests {
     /// Returns the requests that the holders have not received. This includes processed requests, because this node may have been
     /// disconnected for the whole cancel period.
     fn new_requests(&self) -> Vec<(SelectionKey, ParsedRequest)> {
-        let (loaded, mut applied) = (self.loaded.read(), self.derived.applied.lock());
-        let (known, mut new) = (std::mem::take(&mut *applied), Vec::new());
+        let loaded = self.loaded.read();
+        let mut applied = self.derived.applied.lock();
+        let known = std::mem::take(&mut *applied);
+        let mut new = Vec::new();
         for (tenant, of_tenant) in loaded.iter().flatten() {
             for parsed in for_holders(&of_tenant.requests) {
                 let DeleteRequest { id, created_ns, signal, query, .. } = &parsed.request;

@@ -107,7 +107,8 @@ impl SavedRequests {
         scope: RestoreScope,
         now_ns: i64,
     ) -> MergedRequests {
-        let (applied, mut merged) = (self.applied(), MergedRequests::default());
+        let applied = self.applied();
+        let mut merged = MergedRequests::default();
         let has_blocks = scope == RestoreScope::DocumentsAndBlocks;
         // If the tenant was removed after the backup's state was taken, the restore brings its objects back, so the removal
         // must no longer apply to them.
@@ -173,7 +174,8 @@ impl DeleteRequests {
         newest: &'a Self,
     ) -> BoxFuture<'a, Result<Vec<DeleteRequest>>> {
         Box::pin(async move {
-            let (mut requests, times) = (self.all(tenant)?, newest.read_times(tenant).await?);
+            let mut requests = self.all(tenant)?;
+            let times = newest.read_times(tenant).await?;
             requests.retain(|request| !times.is_cancelled(request));
             Ok(requests)
         })
@@ -192,7 +194,8 @@ impl DeleteRequests {
         dry_run: bool,
     ) -> BoxFuture<'a, Result<RestoredRequests>> {
         Box::pin(async move {
-            let (now_ns, times) = (self.clock.now_ns(), &self.read_times(tenant).await?);
+            let now_ns = self.clock.now_ns();
+            let times = &self.read_times(tenant).await?;
             let present = self.all(tenant)?;
             let MergedRequests { stored, reopened, processed, unapplied } =
                 saved.merge(&present, times, scope, now_ns);

@@ -16,8 +16,11 @@ async fn restore(backup: &DeleteRequests, storage: &DeleteRequests, tenant: &Ten
 
 #[tokio::test]
 async fn all_servers_see_a_request() {
-    let (bucket, clock, tenant) = (Bucket::memory(), Clock::manual(DAY_NS), Tenant::single());
-    let (a, b) = (requests(&bucket, &clock), requests(&bucket, &clock));
+    let bucket = Bucket::memory();
+    let clock = Clock::manual(DAY_NS);
+    let tenant = Tenant::single();
+    let a = requests(&bucket, &clock);
+    let b = requests(&bucket, &clock);
     let range = TimeRange::new(0, HOUR_NS);
     assert_eq!(a.hidden(Signal::Line, &tenant, range).err().unwrap().kind(), ErrorKind::Unavailable);
     a.refresh().await.unwrap();
@@ -55,7 +58,9 @@ async fn all_servers_see_a_request() {
 
 #[tokio::test]
 async fn one_request_can_name_rows_of_all_signals() {
-    let (bucket, clock, tenant) = (Bucket::memory(), Clock::manual(DAY_NS), Tenant::single());
+    let bucket = Bucket::memory();
+    let clock = Clock::manual(DAY_NS);
+    let tenant = Tenant::single();
     let a = requests(&bucket, &clock);
     a.refresh().await.unwrap();
     let queries = [(Signal::Line, QUERY), (Signal::Sample, "up"), (Signal::Span, "{ span.user = \"7\" }")];
@@ -82,8 +87,10 @@ fn requests_without_a_signal_are_for_lines() {
 
 #[tokio::test]
 async fn rows_that_arrive_after_a_request_are_kept_apart_while_it_hides_others() {
-    let (clock, tenant) = (Clock::manual(DAY_NS), Tenant::single());
-    let (old, new) = (requests(&Bucket::memory(), &clock), requests(&Bucket::memory(), &clock));
+    let clock = Clock::manual(DAY_NS);
+    let tenant = Tenant::single();
+    let old = requests(&Bucket::memory(), &clock);
+    let new = requests(&Bucket::memory(), &clock);
     old.refresh().await.unwrap();
     new.refresh().await.unwrap();
     let range = TimeRange::new(0, HOUR_NS);
@@ -110,8 +117,10 @@ async fn rows_that_arrive_after_a_request_are_kept_apart_while_it_hides_others()
 
 #[tokio::test]
 async fn requests_apply_again_to_restored_blocks() {
-    let (clock, tenant) = (Clock::manual(DAY_NS), Tenant::single());
-    let (old, new) = (requests(&Bucket::memory(), &clock), requests(&Bucket::memory(), &clock));
+    let clock = Clock::manual(DAY_NS);
+    let tenant = Tenant::single();
+    let old = requests(&Bucket::memory(), &clock);
+    let new = requests(&Bucket::memory(), &clock);
     old.refresh().await.unwrap();
     new.refresh().await.unwrap();
     let range = TimeRange::new(0, HOUR_NS);
@@ -150,7 +159,9 @@ impl Operate for EndingStore {
 
 #[tokio::test]
 async fn every_node_ends_the_streams_of_a_request_once() {
-    let (bucket, clock, tenant) = (Bucket::memory(), Clock::manual(DAY_NS), Tenant::single());
+    let bucket = Bucket::memory();
+    let clock = Clock::manual(DAY_NS);
+    let tenant = Tenant::single();
     let stores = [Arc::new(EndingStore::default()), Arc::new(EndingStore::default())];
     let node = |store: &Arc<EndingStore>| {
         let store: Arc<dyn Operate> = store.clone();
@@ -160,7 +171,8 @@ async fn every_node_ends_the_streams_of_a_request_once() {
             traces: store,
         })
     };
-    let (a, b) = (node(&stores[0]), node(&stores[1]));
+    let a = node(&stores[0]);
+    let b = node(&stores[1]);
     a.refresh().await.unwrap();
     b.refresh().await.unwrap();
     let queries = [(Signal::Line, "{app=\"shop\"}"), (Signal::Sample, "up")];
@@ -176,7 +188,9 @@ async fn every_node_ends_the_streams_of_a_request_once() {
 
 #[tokio::test]
 async fn requests_are_limited_in_number_size_and_memory_but_stored_ones_load() {
-    let (bucket, clock, tenant) = (Bucket::memory(), Clock::manual(DAY_NS), Tenant::single());
+    let bucket = Bucket::memory();
+    let clock = Clock::manual(DAY_NS);
+    let tenant = Tenant::single();
     let node = async |memory_bytes| {
         let quotas =
             Quotas::new(limits::Limits::default().fixed(), memory_bytes, clock.clone(), Default::default());
@@ -213,7 +227,8 @@ async fn loaded(clock: &Clock) -> DeleteRequests {
 
 #[tokio::test]
 async fn a_request_concerns_exactly_the_queries_that_overlap_its_range() {
-    let (requests, tenant) = (loaded(&Clock::manual(DAY_NS)).await, Tenant::single());
+    let requests = loaded(&Clock::manual(DAY_NS)).await;
+    let tenant = Tenant::single();
     let queries = [(Signal::Line, r#"{app="web"}"#), (Signal::Line, QUERY)];
     requests.add(&tenant, &queries, TimeRange::new(10, 20)).await.unwrap();
     for (start_ns, end_ns, count) in [(0, 10, 0), (0, 11, 1), (19, 30, 1), (20, 30, 0)] {
@@ -237,7 +252,8 @@ async fn a_recent_request_has_the_signal_has_arrived_in_the_period_and_covers_a_
         (Signal::Sample, since_ns - 1, i64::MAX, false),
         (Signal::Line, since_ns, i64::MAX, false),
     ] {
-        let (clock, tenant) = (Clock::manual(created_ns), Tenant::single());
+        let clock = Clock::manual(created_ns);
+        let tenant = Tenant::single();
         let requests = loaded(&clock).await;
         requests.add(&tenant, &[(signal, r#"{app="web"}"#)], TimeRange::new(0, end_ns)).await.unwrap();
         clock.advance(since_ns + MINUTE_NS - created_ns);
@@ -248,7 +264,8 @@ async fn a_recent_request_has_the_signal_has_arrived_in_the_period_and_covers_a_
 
 #[tokio::test]
 async fn a_request_is_found_by_its_matchers_and_cancelled_until_the_end_of_its_period() {
-    let (clock, tenant) = (Clock::manual(DAY_NS), Tenant::single());
+    let clock = Clock::manual(DAY_NS);
+    let tenant = Tenant::single();
     let requests = loaded(&clock).await;
     let other = requests.add(&tenant, &[(Signal::Line, QUERY)], TimeRange::ALL).await.unwrap();
     let id = requests.add(&tenant, &[(Signal::Line, r#"{pod="1"}"#)], TimeRange::ALL).await.unwrap();
@@ -310,7 +327,8 @@ impl Operate for SeparatingStore {
 
 #[tokio::test]
 async fn the_rows_of_a_request_are_separated_until_that_has_succeeded_once() {
-    let (clock, store) = (Clock::manual(DAY_NS), Arc::new(SeparatingStore::default()));
+    let clock = Clock::manual(DAY_NS);
+    let store = Arc::new(SeparatingStore::default());
     let requests = loaded(&clock).await.with_stores(PerSignal::new(|_| store.clone() as Arc<dyn Operate>));
     requests.add(&Tenant::single(), &[(Signal::Line, QUERY)], TimeRange::ALL).await.unwrap();
     clock.advance(HOUR_NS);

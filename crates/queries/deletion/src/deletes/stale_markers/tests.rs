@@ -38,8 +38,9 @@ fn batch(clock: &Clock, samples: &[(&str, f64)]) -> Batch {
 
 #[tokio::test]
 async fn only_a_marker_that_would_be_the_only_row_of_a_deleted_series_is_dropped() {
-    let (store, clock, last) =
-        (Arc::new(MemoryStore::new()), Clock::manual(DAY_NS), Arc::new(LastBatch::default()));
+    let store = Arc::new(MemoryStore::new());
+    let clock = Clock::manual(DAY_NS);
+    let last = Arc::new(LastBatch::default());
     let documents = Documents::open(&Bucket::memory(), StateKind::DeleteRequests);
     let requests = Arc::new(DeleteRequests::new(documents, clock.clone()));
     requests.refresh().await.unwrap();

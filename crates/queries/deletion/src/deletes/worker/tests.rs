@@ -59,7 +59,9 @@ async fn a_due_request_waits_until_the_stores_have_started() {
 
 #[tokio::test(start_paused = true)]
 async fn a_request_leaves_the_list_and_the_bucket_30_days_after_its_processing() {
-    let (bucket, clock, store) = (Bucket::memory(), Clock::manual(DAY_NS), Arc::default());
+    let bucket = Bucket::memory();
+    let clock = Clock::manual(DAY_NS);
+    let store = Arc::default();
     let requests = with_one_request(&bucket, &clock).await;
     for (days, is_kept) in [(0, true), (29, true), (1, false)] {
         clock.advance(days * DAY_NS);
@@ -96,7 +98,8 @@ impl Operate for InterruptedStore {
 
 #[tokio::test]
 async fn rows_that_interrupted_processes_have_deleted_are_counted() {
-    let (bucket, clock) = (Bucket::memory(), Clock::manual(DAY_NS));
+    let bucket = Bucket::memory();
+    let clock = Clock::manual(DAY_NS);
     let mut requests = with_one_request(&bucket, &clock).await;
     let logs: Arc<dyn Operate> = Arc::new(CountingStore::default());
     let stores =
@@ -190,7 +193,8 @@ async fn storage_stays_as_it_is_in_the_cancel_period_on_other_nodes_and_for_tena
 
 #[tokio::test(start_paused = true)]
 async fn nothing_is_deleted_while_a_cancellation_on_another_server_cannot_be_ruled_out() {
-    let (bucket, store) = (Bucket::memory().reconnect(), Arc::<CountingStore>::default());
+    let bucket = Bucket::memory().reconnect();
+    let store = Arc::<CountingStore>::default();
     let requests = with_one_request(&bucket, &Clock::manual(DAY_NS)).await;
     bucket.set_connection(bucket::Connection::Refuses);
     pass(&requests, &store).await;

@@ -67,7 +67,8 @@ fn rows(spans: &[Span]) -> RowColumns {
 
 #[tokio::test]
 async fn ordinary_traces_are_removed_from_old_windows() {
-    let (store, deletions) = (MemoryStore::new(), Arc::new(Deletions::default()));
+    let store = MemoryStore::new();
+    let deletions = Arc::new(Deletions::default());
     let clock = Clock::manual(START_NS + 2 * HOUR_NS);
     let limits = Limits {
         trace_sampling_after: base::unit::Period(2 * HOUR_NS),
@@ -93,10 +94,11 @@ async fn ordinary_traces_are_removed_from_old_windows() {
     batch.add_rows(Origin::default().labels().as_ref(), rows.rows());
     store.append(batch.build()).await.unwrap();
     let id = |trace: u8| format!("{trace:032x}");
-    let (exemplar, alert) =
-        (model::sample::exemplar_body(0.5), format!(r#"{{"evidence":"{} a\n{} b"}}"#, id(15), id(16)));
-    let (level, error, named) =
-        (("detected_level", "info"), ("detected_level", "error"), format!("no trace_id={}", id(13)));
+    let exemplar = model::sample::exemplar_body(0.5);
+    let alert = format!(r#"{{"evidence":"{} a\n{} b"}}"#, id(15), id(16));
+    let level = ("detected_level", "info");
+    let error = ("detected_level", "error");
+    let named = format!("no trace_id={}", id(13));
     type Row<'a> = (Signal, (&'a str, &'a str), &'a [u8], &'a [(&'a str, &'a str)]);
     let pointing: [Row<'_>; 6] = [
         (Signal::Sample, ("__name__", "latency_bucket"), &exemplar, &[("traceID", &id(10))]),
@@ -107,8 +109,8 @@ async fn ordinary_traces_are_removed_from_old_windows() {
         (Signal::Line, ("job", "trefoil/alerts"), alert.as_bytes(), &[]),
     ];
     for (signal, label, body, metadata) in pointing {
-        let (mut batch, metadata) =
-            (BatchBuilder::new(Tenant::single(), signal, 0), Labels::from_pairs(metadata.iter().copied()));
+        let mut batch = BatchBuilder::new(Tenant::single(), signal, 0);
+        let metadata = Labels::from_pairs(metadata.iter().copied());
         let row = RowRef { ts_ns: START_NS + 6 * MINUTE_NS, body, metadata: metadata.as_ref() };
         batch.add_rows(Labels::from_pairs([label]).as_ref(), [row]);
         store.append(batch.build()).await.unwrap();
@@ -186,7 +188,8 @@ fn sampler(
 
 #[tokio::test]
 async fn stored_progress_never_goes_back() {
-    let (documents, tenant) = (Documents::in_memory(StateKind::SamplingProgress), Tenant::single());
+    let documents = Documents::in_memory(StateKind::SamplingProgress);
+    let tenant = Tenant::single();
     let sampler =
         sampler(&MemoryStore::new(), &Arc::default(), &documents, &Clock::manual(START_NS), HOUR_NS);
     for (until_ns, stored_ns, version) in [(10, 10, 1), (9, 10, 1), (10, 10, 1), (11, 11, 2)] {
@@ -199,7 +202,9 @@ async fn stored_progress_never_goes_back() {
 #[tokio::test]
 async fn one_of_two_processes_samples_each_window_of_four_hours_once_it_is_an_hour_old() {
     for is_enabled in [true, false] {
-        let (store, deletions, clock) = (MemoryStore::new(), Arc::default(), Clock::manual(401 * HOUR_NS));
+        let store = MemoryStore::new();
+        let deletions = Arc::default();
+        let clock = Clock::manual(401 * HOUR_NS);
         let spans = [399, 400, 405].map(|hour| Span { start_ns: hour * HOUR_NS, ..span(1, "get", 0, 0) });
         let mut batch = BatchBuilder::new(Tenant::single(), Signal::Span, 0);
         batch.add_rows(Origin::default().labels().as_ref(), rows(&spans).rows());
@@ -232,7 +237,8 @@ impl ReadPins for PinnedService {
 
 #[tokio::test]
 async fn a_pin_of_one_service_keeps_no_trace_of_another() {
-    let (store, deletions) = (MemoryStore::new(), Arc::default());
+    let store = MemoryStore::new();
+    let deletions = Arc::default();
     let services = [("shop", 0..500), ("web", 500..1000)].map(|(service, traces)| {
         let spans: Vec<Span> = traces.map(|trace| span(trace, "get", 5, 0)).collect();
         (Labels::from_pairs([("resource.service.name", service)]), rows(&spans))

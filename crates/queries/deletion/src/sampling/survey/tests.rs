@@ -1,7 +1,8 @@
 use super::*;
 
 fn span(name: &str, duration_ns: i64, status: u8) -> SpanHead<'_> {
-    let (trace_id, id) = ([1; 16], [1; 8]);
+    let trace_id = [1; 16];
+    let id = [1; 8];
     SpanHead {
         trace_id,
         span_id: id,
@@ -74,7 +75,8 @@ fn a_trace_is_in_the_same_share_in_every_release() {
 
 #[test]
 fn ids_that_differ_only_in_their_first_half_are_different_traces() {
-    let (mut kept, id) = (KeptTraces::default(), |number: u128| (number << 64).to_be_bytes());
+    let mut kept = KeptTraces::default();
+    let id = |number: u128| (number << 64).to_be_bytes();
     let count = (0..10_000).filter(|number| kept.has(&id(*number), 0.1)).count();
     assert!((900..1100).contains(&count), "{count}");
     assert!(kept.add(&id(1)));
@@ -90,7 +92,8 @@ fn an_operation_is_rare_below_100_spans_and_at_most_1_percent_of_it_is_slow() {
     for (fast, slow, expected) in
         [(99, 0, [true, true]), (100, 0, [false, true]), (198, 2, [false, true]), (197, 3, [false, false])]
     {
-        let (mut survey, spans) = (Survey::default(), [span("get", 0, 0), span("get", i64::MAX, 0)]);
+        let mut survey = Survey::default();
+        let spans = [span("get", 0, 0), span("get", i64::MAX, 0)];
         (0..fast + slow).for_each(|at| survey.add("shop", &spans[usize::from(at >= fast)]));
         (0..500).for_each(|_| survey.add("other", &spans[1]));
         survey.finish();

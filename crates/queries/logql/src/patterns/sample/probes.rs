@@ -134,7 +134,8 @@ impl Probe {
     ) -> Result<Self> {
         let number = point(&rows, offset);
         let at = position_of(runs, number);
-        let (run, streams) = (&runs[at], &streams[runs[at].selection]);
+        let run = &runs[at];
+        let streams = &streams[runs[at].selection];
         let stats = &streams[run.stream];
         let bytes: f64 = stats.runs.iter().map(|other| other.bytes as f64 * overlap(other, run.range)).sum();
         let range = part_around(run.range, run.time_ns(number), PROBE_BYTES as f64 / bytes);
@@ -158,7 +159,8 @@ impl Probe {
 /// Clips the runs of all `streams` to the sample's time range, sorts them, and numbers their rows
 /// consecutively from 0.
 fn numbered_runs(streams: &[Vec<StreamStats>], slices: Slices, run_count: usize) -> Vec<NumberedRun> {
-    let (range, mut runs) = (slices.range, Vec::with_capacity(run_count));
+    let range = slices.range;
+    let mut runs = Vec::with_capacity(run_count);
     for (selection, streams) in streams.iter().enumerate() {
         for (stream, stats) in streams.iter().enumerate() {
             runs.extend(stats.runs.iter().map(|run| NumberedRun {

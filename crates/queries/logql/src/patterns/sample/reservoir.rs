@@ -138,7 +138,8 @@ impl Reservoir {
     /// divided by the number that it kept. `adjust` is called with each line's part, a random fraction and
     /// the line. The fractions of a stratum are spread evenly from 0 to 1.
     pub fn take(&mut self, adjust: impl Fn(usize, f64, &mut SampledLine)) -> Result<Sample> {
-        let (mut kept, mut is_complete) = (Vec::with_capacity(self.lines), true);
+        let mut kept = Vec::with_capacity(self.lines);
+        let mut is_complete = true;
         for ((part, _), stratum) in std::mem::take(&mut self.strata) {
             is_complete &= stratum.seen == stratum.lines.len() as u64;
             let count = stratum.lines.len() as f64;
@@ -162,7 +163,9 @@ fn hashes_by_stratum(run: &Run, part_at: impl Fn(i64) -> usize) -> BTreeMap<Stra
     let stream_hash = xxh3_64(run.stream.labels.bytes());
     let mut strata = BTreeMap::<_, Vec<_>>::new();
     // Adjacent rows usually have the same metadata, so its level and hash are reused.
-    let (mut metadata, mut level, mut metadata_hash) = (None, None, 0);
+    let mut metadata = None;
+    let mut level = None;
+    let mut metadata_hash = 0;
     for (at, row) in run.rows.rows().enumerate() {
         if metadata.replace(row.metadata.bytes()) != Some(row.metadata.bytes()) {
             let name = row.metadata.get(DETECTED_LEVEL).unwrap_or_default();

@@ -72,7 +72,8 @@ impl Select for Week {
 
 /// The patterns of the week by hour.
 fn patterns(week: &Week) -> Vec<Pattern> {
-    let (pool, memory) = (Pool::new(1).unwrap(), ByteBudget::new("test's", 4 << 20));
+    let pool = Pool::new(1).unwrap();
+    let memory = ByteBudget::new("test's", 4 << 20);
     let all = Selection::new(Tenant::single(), Signal::Line, WEEK, memory.clone());
     let sample = block_on(sample((week, &pool, &memory), vec![all], WEEK, SIZE)).unwrap();
     assert!(!sample.is_complete && sample.lines.len() <= SIZE.lines);

@@ -33,7 +33,8 @@ impl Select for PlanningStore {
 
 /// Engine over `pods` pods that are replaced daily. Each writes every three hours, the first one at full hours, and never the same `n`.
 fn engine_with_pods(days: i64, pods: i64) -> LogEngine {
-    let (store, mut batch) = (MemoryStore::new(), BatchBuilder::new(Tenant::single(), Signal::Line, 0));
+    let store = MemoryStore::new();
+    let mut batch = BatchBuilder::new(Tenant::single(), Signal::Line, 0);
     for (day, pod) in (0..days).flat_map(|day| (0..pods).map(move |pod| (day, pod))) {
         for at in 0..8 {
             let text = format!("day={day} n={}", ((day * pods + pod) * 8 + at) * 7919 % 100_003);
@@ -41,7 +42,8 @@ fn engine_with_pods(days: i64, pods: i64) -> LogEngine {
             batch.add_row(RowRef { ts_ns, body: text.as_bytes(), metadata: LabelsRef::EMPTY });
         }
         // Later days come first in the order of labels, so they displace the series of a truncated answer.
-        let (app, pod) = (format!("a{}", pod % 2), format!("p{:02}-{pod}", days - day));
+        let app = format!("a{}", pod % 2);
+        let pod = format!("p{:02}-{pod}", days - day);
         batch.end_stream(Labels::from_pairs([("ns", "prod"), ("app", &app), ("pod", &pod)]).as_ref());
     }
     store.append(batch.build()).now_or_never().unwrap().unwrap();
@@ -116,7 +118,8 @@ async fn slices_do_not_change_an_answer() {
 
 #[tokio::test]
 async fn the_series_of_all_batches_count_for_their_limit() {
-    let (engine, limits) = (engine_with_pods(3, 2), Limits { max_query_series: 5, ..Limits::default() });
+    let engine = engine_with_pods(3, 2);
+    let limits = Limits { max_query_series: 5, ..Limits::default() };
     let query = query("count_over_time({}[1h])", 3, HOUR_NS);
     let error = in_slices(&engine, &query, &limits, DAY_NS).await.unwrap_err();
     assert!(error.message().starts_with("maximum number of series (5)"), "{error}");
@@ -132,7 +135,8 @@ async fn a_log_query_reads_no_slice_after_its_limit() {
 #[tokio::test]
 async fn ten_times_the_range_takes_at_most_twice_the_memory() {
     const MEMORY_BYTES: u64 = 2 << 20;
-    let (engine, limits) = (engine_with_pods(30, 30), Limits::default());
+    let engine = engine_with_pods(30, 30);
+    let limits = Limits::default();
     for text in [
         "sum(count_over_time({}[STEP]))",
         "sum by (app) (max_over_time({} | logfmt | unwrap n [STEP]))",
@@ -182,7 +186,8 @@ async fn a_partial_answer_is_complete_if_slices_fit() {
 
 #[tokio::test]
 async fn scanned_bytes_are_limited_for_each_split() {
-    let (engine, query) = (engine_with_pods(7, 30), query("sum(count_over_time({}[1h]))", 7, HOUR_NS));
+    let engine = engine_with_pods(7, 30);
+    let query = query("sum(count_over_time({}[1h]))", 7, HOUR_NS);
     let limits = Limits { max_querier_bytes_read: ByteSize(1000), ..Limits::default() };
     let outcome = engine.range(query.clone(), &limits).await.unwrap();
     assert!(outcome.stats.bytes_processed() > 10_000);

@@ -32,7 +32,8 @@ pub fn projection(projection: Projection) -> String {
 /// Explains each of `stages`.
 pub fn stages(stages: &[Stage], placements: &[Placement]) -> Vec<ExplainedStage> {
     // The most recent stage that changed the text, and the most recent stage that may have changed labels.
-    let (mut text_stage, mut label_stage) = (None, None);
+    let mut text_stage = None;
+    let mut label_stage = None;
     let mut explained = Vec::with_capacity(stages.len());
     for (stage, placement) in stages.iter().zip(placements) {
         let properties = stage.properties();

@@ -57,7 +57,8 @@ impl CandidateLine {
 
 impl Ord for CandidateLine {
     fn cmp(&self, other: &Self) -> Order {
-        let (time, row) = (self.ts_ns.cmp(&other.ts_ns), self.row.cmp(&other.row));
+        let time = self.ts_ns.cmp(&other.ts_ns);
+        let row = self.row.cmp(&other.row);
         let stream = self.stream_rank.cmp(&other.stream_rank);
         let by_time = match self.direction {
             Direction::Forward => time.then(stream).then(row),
@@ -172,7 +173,8 @@ impl TopLines {
     /// # Errors
     /// [`base::ErrorKind::Limit`] if the budget of the query is spent.
     pub fn new(reader: &LineReader<'_>, limit: usize, divides_streams: bool) -> Result<Self> {
-        let (context, direction) = (reader.context, reader.request.direction);
+        let context = reader.context;
+        let direction = reader.request.direction;
         let lines = KeptLines {
             heap: BinaryHeap::new(),
             by_distinct_key: HashMap::new(),
@@ -212,9 +214,11 @@ impl TopLines {
     }
 
     fn consume_run(&self, run: &FetchedRun) -> Result<()> {
-        let (rows, stream_rank) = (run.run.rows.as_ref(), stream_rank(run.labels.as_ref()));
+        let rows = run.run.rows.as_ref();
+        let stream_rank = stream_rank(run.labels.as_ref());
         let pipeline = self.pipeline.for_stream(&run.labels);
-        let (mut scratch, mut label_cache) = (Scratch::default(), LabelCache::default());
+        let mut scratch = Scratch::default();
+        let mut label_cache = LabelCache::default();
         let mut lines = Vec::new();
         // The lease on the run covers only its rows, and a pipeline can make long lines of short ones.
         let mut lease = self.budget.lease(0)?;
@@ -233,7 +237,8 @@ impl TopLines {
                 let labels = processed.labels();
                 (self.result_stages.sort_key(labels), self.result_stages.distinct_key(labels))
             };
-            let (ts_ns, direction) = (stored.ts_ns, self.direction);
+            let ts_ns = stored.ts_ns;
+            let direction = self.direction;
             let (labels, result) = label_cache.result_line(&mut processed, ts_ns, self.categorize);
             let line =
                 CandidateLine { sort_key, distinct_key, ts_ns, stream_rank, row, direction, labels, result };

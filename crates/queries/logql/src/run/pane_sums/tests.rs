@@ -43,7 +43,8 @@ proptest! {
     ) {
         let end_ns = start_ns + count * step_ns;
         let windows = Windows::new(&Steps { start_ns, end_ns, step_ns }, range_ns, 0);
-        let (pane_sum, mut naive) = (if bytes { PaneSum::Bytes } else { PaneSum::Rows }, Vec::new());
+        let pane_sum = if bytes { PaneSum::Bytes } else { PaneSum::Rows };
+        let mut naive = Vec::new();
         for (row, ts_ns) in lines.ts_ns.iter().enumerate() {
             let Some(pane) = windows.pane(*ts_ns) else { continue };
             let number = if bytes { lines.body_len(row) as f64 } else { 1.0 };
@@ -62,7 +63,8 @@ proptest! {
         let output = PipelineOutput::Samples { value: SampleValue::Count, grouping: grouping.as_ref() };
         let pipeline = Pipeline::compile(&[], output).unwrap().for_stream(&stream);
         if is_one_series(&stream, lines.as_ref(), grouping.as_ref()) {
-            let (mut scratch, mut series) = (Scratch::default(), Vec::new());
+            let mut scratch = Scratch::default();
+            let mut series = Vec::new();
             for line in lines.rows() {
                 let sample = pipeline.sample(&mut scratch, line, line.body.len()).unwrap();
                 prop_assert!(!sample.has_error);

@@ -47,7 +47,8 @@ pub fn short_decimal(text: &[u8]) -> Option<f64> {
     if !(1..=BYTES_MAX).contains(&text.len()) {
         return None;
     }
-    let (mut digits, mut divisor) = (0i64, None);
+    let mut digits = 0i64;
+    let mut divisor = None;
     for (at, byte) in text.iter().copied().enumerate() {
         match (byte, divisor) {
             (b'0'..=b'9', _) => {

@@ -178,7 +178,8 @@ impl PartialSeries {
         let windows = &aggregator.windows;
         let stream_rows = StreamRows { aggregator, pipeline: &pipeline, rows };
         let mut scratch = Scratch::default();
-        let (mut pane, mut pane_end_ns) = (None, i64::MIN);
+        let mut pane = None;
+        let mut pane_end_ns = i64::MIN;
         let mut last_series = usize::MAX;
         let hashes = self.memo.content_hashes(group, rows, !aggregator.ignores_bodies);
         let mut results = match &hashes {
@@ -250,7 +251,8 @@ impl PartialSeries {
         let used = || bodies.templates.iter().enumerate().filter(|(id, _)| is_used.get(*id) == Some(&true));
         let hashes: Vec<_> = used().map(|(_, template)| self.template_memo.template_hash(template)).collect();
         let known = self.template_memo.lookup(group, &hashes);
-        let (mut series, mut scratch) = (vec![None; bodies.templates.len()], None);
+        let mut series = vec![None; bodies.templates.len()];
+        let mut scratch = None;
         for (((id, template), hash), known) in used().zip(hashes).zip(known) {
             let result = known.unwrap_or_else(|| {
                 let result = match pipeline.evaluate_template(scratch.get_or_insert_default(), template) {
@@ -281,7 +283,8 @@ impl PartialSeries {
         bodies: &NumberBodies,
     ) -> u64 {
         let windows = &aggregator.windows;
-        let (mut pane, mut pane_end_ns) = (None, i64::MIN);
+        let mut pane = None;
+        let mut pane_end_ns = i64::MIN;
         let mut passed = 0;
         for (at, ts_ns) in rows.ts_ns.iter().enumerate() {
             if *ts_ns > pane_end_ns {

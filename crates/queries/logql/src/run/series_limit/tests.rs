@@ -34,7 +34,8 @@ async fn run(
     is_instant: bool,
     max_query_series: usize,
 ) -> Result<QueryOutcome> {
-    let (tenants, query) = (vec![Tenant::single()], query.to_owned());
+    let tenants = vec![Tenant::single()];
+    let query = query.to_owned();
     let limits = Limits { max_query_series, ..Limits::default() };
     if is_instant {
         let query = InstantQuery { tenants, query, time_ns: 200 * SECOND_NS, partial: None, now_ns: 0 };
@@ -101,7 +102,8 @@ async fn an_answer_within_the_limit_is_complete_however_many_series_its_operands
 
 #[test]
 fn the_memory_of_a_truncated_aggregation_does_not_grow_with_its_series() {
-    let (memory, kind) = (base::ByteBudget::new("test's", 16 << 10), AccumulatorKind::Samples);
+    let memory = base::ByteBudget::new("test's", 16 << 10);
+    let kind = AccumulatorKind::Samples;
     let mut series = SeriesAccumulators::new(memory.lease(0).unwrap());
     let mut truncation = SeriesTruncation::new(SeriesLimit { max_series: 5, excess: ExcessSeries::Truncate });
     // In descending order each series displaces another.

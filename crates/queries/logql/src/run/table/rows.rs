@@ -59,7 +59,8 @@ pub fn finish(
 ) -> Result<(Vec<Point>, Vec<String>)> {
     let names = super::columns(table).statistics;
     let order = order(table, &names);
-    let (mut first, mut row_count) = (BinaryHeap::new(), 0);
+    let mut first = BinaryHeap::new();
+    let mut row_count = 0;
     for (labels, values) in groups.rows() {
         check_cancelled()?;
         let value = |name: &str| names.iter().position(|known| known == name).map(|at| values[at]);

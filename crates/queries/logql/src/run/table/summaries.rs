@@ -32,7 +32,8 @@ impl Moments {
         let is_first = self.count == 0.0;
         self.min = if is_first { value } else { self.min.min(value) };
         self.max = if is_first { value } else { self.max.max(value) };
-        let (total, distance) = (self.count + count, value - self.mean);
+        let total = self.count + count;
+        let distance = value - self.mean;
         self.squares += distance * distance * self.count * count / total;
         self.mean = if is_first { value } else { self.mean + distance * count / total };
         self.count = total;
@@ -153,7 +154,8 @@ mod tests {
     fn quantiles_of_many_numbers_are_close_bounded_and_independent_of_order() {
         // From a microsecond to an hour.
         let values: Vec<f64> = (0..100_000).map(|at| 1e-6 * (f64::from(at) * 22e-5).exp()).collect();
-        let (mut rising, mut falling) = (Distribution::default(), Distribution::default());
+        let mut rising = Distribution::default();
+        let mut falling = Distribution::default();
         values.iter().for_each(|value| rising.add(*value, 1));
         values.iter().rev().for_each(|value| falling.add(*value, 1));
         assert!(!rising.is_exact() && rising.held_bytes() < 150_000);

@@ -25,8 +25,8 @@ fn restored(
     segments: &[Segment],
     bytes: u64,
 ) -> Result<Samples> {
-    let (labels, mut samples) =
-        (Labels::from_pairs([(METRIC_NAME, name)]), Samples { floats, ..Samples::default() });
+    let labels = Labels::from_pairs([(METRIC_NAME, name)]);
+    let mut samples = Samples { floats, ..Samples::default() };
     restoration.restore(&labels, &mut samples, segments, &mut ByteBudget::new("test", bytes).lease(0)?)?;
     Ok(samples)
 }

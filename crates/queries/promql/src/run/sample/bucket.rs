@@ -58,7 +58,8 @@ fn almost_equal(a: f64, b: f64) -> bool {
     if a.is_nan() && b.is_nan() || a == b {
         return true;
     }
-    let (sum, difference) = (a.abs() + b.abs(), (a - b).abs());
+    let sum = a.abs() + b.abs();
+    let difference = (a - b).abs();
     if a == 0.0 || b == 0.0 || sum < f64::MIN_POSITIVE {
         return difference < SMALL_DELTA * f64::MIN_POSITIVE;
     }
@@ -206,7 +207,8 @@ pub fn native_quantile(q: f64, histogram: &Histogram) -> f64 {
     if histogram.is_custom() || (bucket.lower <= 0.0 && bucket.upper >= 0.0) {
         return bucket.lower + (bucket.upper - bucket.lower) * fraction;
     }
-    let (lower, upper) = (bucket.lower.abs().log2(), bucket.upper.abs().log2());
+    let lower = bucket.lower.abs().log2();
+    let upper = bucket.upper.abs().log2();
     if bucket.lower > 0.0 {
         (lower + (upper - lower) * fraction).exp2()
     } else {
@@ -220,7 +222,8 @@ fn buckets_with_sided_zero(histogram: &Histogram) -> Vec<Bucket> {
     if histogram.is_custom() {
         return buckets;
     }
-    let (has_negative, has_positive) = (!histogram.negative.is_empty(), !histogram.positive.is_empty());
+    let has_negative = !histogram.negative.is_empty();
+    let has_positive = !histogram.positive.is_empty();
     for bucket in buckets.iter_mut().filter(|bucket| bucket.lower <= 0.0 && bucket.upper >= 0.0) {
         if has_positive && !has_negative {
             bucket.lower = 0.0;
@@ -272,7 +275,8 @@ pub fn fraction_below(bucket: &Bucket, value: f64, is_linear: bool) -> f64 {
     if is_linear {
         return linear_fraction(bucket, value);
     }
-    let (low, high) = (bucket.lower.abs().log2(), bucket.upper.abs().log2());
+    let low = bucket.lower.abs().log2();
+    let high = bucket.upper.abs().log2();
     let at = value.abs().log2();
     if value > 0.0 { (at - low) / (high - low) } else { 1.0 - (at - high) / (low - high) }
 }

@@ -19,7 +19,8 @@ impl Date {
         // days lie between the first of March of year 0 and 1970.
         let days = (seconds as i64).div_euclid(DAY_SECONDS) + 719_468;
         // An era is the 400-year cycle of the Gregorian calendar, which has 146,097 days.
-        let (era, day_of_era) = (days.div_euclid(146_097), days.rem_euclid(146_097));
+        let era = days.div_euclid(146_097);
+        let day_of_era = days.rem_euclid(146_097);
         let year_of_era = (day_of_era - day_of_era / 1460 + day_of_era / 36_524 - day_of_era / 146_096) / 365;
         let day_of_year = day_of_era - (365 * year_of_era + year_of_era / 4 - year_of_era / 100);
         let month_from_march = (5 * day_of_year + 2) / 153;

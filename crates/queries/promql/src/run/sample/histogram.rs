@@ -120,7 +120,8 @@ impl Histogram {
 
     /// Whether both have the same observations. Empty buckets and reset hints do not matter.
     pub fn equals(&self, other: &Self) -> bool {
-        let (a, b) = (self.without_empty_buckets(), other.without_empty_buckets());
+        let a = self.without_empty_buckets();
+        let b = other.without_empty_buckets();
         let has_same_zero_bucket =
             a.is_custom() || a.zero_threshold == b.zero_threshold && a.zero_count == b.zero_count;
         a.schema == b.schema
@@ -257,7 +258,8 @@ impl Histogram {
         if self.is_custom() {
             // With fewer bounds than before, only the common ones can be compared.
             let common = self.common_bounds(before);
-            let (a, b) = (self.with_bounds(&common), before.with_bounds(&common));
+            let a = self.with_bounds(&common);
+            let b = before.with_bounds(&common);
             return has_decrease(&b.positive, &a.positive);
         }
         // A finer schema or a narrower zero bucket counts as a reset. Otherwise `before` is converted to this
@@ -281,7 +283,9 @@ impl Histogram {
             buckets.push(Bucket { lower: -upper, upper: -lower, count: *count, closed: (true, false) });
         }
         if !self.is_custom() && self.zero_count != 0.0 {
-            let (lower, upper, count) = (-self.zero_threshold, self.zero_threshold, self.zero_count);
+            let lower = -self.zero_threshold;
+            let upper = self.zero_threshold;
+            let count = self.zero_count;
             buckets.push(Bucket { lower, upper, count, closed: (true, true) });
         }
         for (index, count) in &self.positive {
@@ -314,7 +318,8 @@ impl std::fmt::Display for Histogram {
         for bucket in self.buckets().into_iter().filter(|bucket| bucket.count != 0.0) {
             let open = if bucket.closed.0 { '[' } else { '(' };
             let close = if bucket.closed.1 { ']' } else { ')' };
-            let (lower, upper) = (number(bucket.lower), number(bucket.upper));
+            let lower = number(bucket.lower);
+            let upper = number(bucket.upper);
             write!(f, ", {open}{lower},{upper}{close}:{}", number(bucket.count))?;
         }
         f.write_str("}")
@@ -364,7 +369,8 @@ fn collect_spans(buckets: &Buckets) -> StoredBuckets {
 /// Adds the counts of `b`, multiplied by `sign`, to those of `a`.
 fn add_buckets(a: &Buckets, b: &Buckets, sign: f64) -> Buckets {
     let mut out = Buckets::with_capacity(a.len().max(b.len()));
-    let (mut a, mut b) = (a.iter().peekable(), b.iter().peekable());
+    let mut a = a.iter().peekable();
+    let mut b = b.iter().peekable();
     loop {
         match (a.peek(), b.peek()) {
             (Some(x), Some(y)) if x.0 == y.0 => {

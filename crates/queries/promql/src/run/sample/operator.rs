@@ -62,7 +62,8 @@ impl Operator {
             (false, false) => None,
         };
         let incompatible = |annotate: AnnotationSink<'_>| {
-            let (left, right) = (a.histogram().is_some(), b.histogram().is_some());
+            let left = a.histogram().is_some();
+            let right = b.histogram().is_some();
             annotate(Annotation::IncompatibleKinds { left, right });
             None
         };

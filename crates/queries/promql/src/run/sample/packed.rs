@@ -184,7 +184,8 @@ impl Times {
     fn join(&self, values: impl ExactSizeIterator<Item = f64>, out: &mut Vec<(i64, f64)>) {
         match self {
             Self::Steady { first_ns, step_ns } => {
-                let (mut next_ns, step_ns) = (*first_ns, *step_ns);
+                let mut next_ns = *first_ns;
+                let step_ns = *step_ns;
                 out.extend(values.map(move |value| {
                     let ts_ns = next_ns;
                     next_ns = next_ns.wrapping_add(step_ns);

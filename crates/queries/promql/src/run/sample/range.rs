@@ -107,8 +107,8 @@ fn float_sum_or_mean(window: Window<'_>, is_mean: bool) -> f64 {
         };
     }
     let values = values.chain(window.omitted.iter().flat_map(|omitted| omitted.1.sum.parts()));
-    let (sum, divisor) =
-        (values.clone().collect::<KahanSum>().value(), if is_mean { count(window) } else { 1.0 });
+    let sum = values.clone().collect::<KahanSum>().value();
+    let divisor = if is_mean { count(window) } else { 1.0 };
     // A mean must not overflow when only the sum does.
     if sum.is_finite() {
         sum / divisor

@@ -33,7 +33,8 @@ impl LegacyLine {
     /// are too close to need points, lie after the downsampled period, or are more than two intervals apart,
     /// which counts as a gap in the series.
     pub fn segment(&self, start_ns: i64, end_ns: i64, may_be_counter: bool) -> Option<Segment> {
-        let (length_ns, interval_ns) = (end_ns.checked_sub(start_ns)?, self.time.interval_ns);
+        let length_ns = end_ns.checked_sub(start_ns)?;
+        let interval_ns = self.time.interval_ns;
         let count = ((length_ns - 1) / self.spacing_ns).min(i64::from(u32::MAX / 2)) as u32;
         let is_connected = count > 0 && length_ns <= interval_ns.saturating_mul(2) && self.covers(end_ns);
         is_connected.then_some(Segment {
@@ -48,7 +49,8 @@ impl LegacyLine {
 
 /// Returns the time-weighted average of the line through `samples`, which is not affected by irregular spacing.
 pub fn line_average(samples: &[(i64, f64)]) -> Option<f64> {
-    let (first, last) = (samples.first()?, samples.last()?);
+    let first = samples.first()?;
+    let last = samples.last()?;
     if first.0 == last.0 {
         return Some(last.1);
     }

@@ -22,8 +22,10 @@ pub fn linear_regression(samples: &[(i64, f64)], at_ns: i64) -> RegressionLine {
     let n = samples.len() as f64;
     let x = |sample: &(i64, f64)| sample.0.saturating_sub(at_ns) as f64 / 1e9;
     let sum = |term: &dyn Fn(&(i64, f64)) -> f64| samples.iter().map(term).collect::<KahanSum>().value();
-    let (sum_x, sum_y) = (sum(&x), sum(&|s| s.1));
-    let (sum_xy, sum_xx) = (sum(&|s| x(s) * s.1), sum(&|s| x(s) * x(s)));
+    let sum_x = sum(&x);
+    let sum_y = sum(&|s| s.1);
+    let sum_xy = sum(&|s| x(s) * s.1);
+    let sum_xx = sum(&|s| x(s) * x(s));
     let slope = (sum_xy - sum_x * sum_y / n) / (sum_xx - sum_x * sum_x / n);
     RegressionLine { slope, intercept: sum_y / n - slope * sum_x / n }
 }
@@ -35,7 +37,9 @@ pub fn double_exponential_smoothing(
     trend_factor: f64,
 ) -> Option<f64> {
     let [first, second, ..] = samples else { return None };
-    let (mut before, mut level, mut trend) = (0.0, first.1, second.1 - first.1);
+    let mut before = 0.0;
+    let mut level = first.1;
+    let mut trend = second.1 - first.1;
     for (at, (_, value)) in samples.iter().enumerate().skip(1) {
         if at > 1 {
             trend = trend_factor * (level - before) + (1.0 - trend_factor) * trend;

@@ -121,7 +121,10 @@ impl Random {
 /// A counter over `length_ns` with rare resets, gaps, markers, exemplars, repeated times and cuts of label aggregation. `sample` makes
 /// a sample of its value.
 fn troubled_counter(seed: u64, length_ns: i64, sample: impl Fn(i64, f64) -> Sample) -> Vec<(i64, Sample)> {
-    let (mut random, mut samples, mut ts_ns, mut value) = (Random(seed), Vec::new(), 0, 0.0);
+    let mut random = Random(seed);
+    let mut samples = Vec::new();
+    let mut ts_ns = 0;
+    let mut value = 0.0;
     while ts_ns < length_ns {
         ts_ns += 5 * MINUTE_NS + random.below(3) as i64 * SECOND;
         value += random.below(4) as f64 / 4.0;
@@ -151,7 +154,8 @@ fn float(_: i64, value: f64) -> Sample {
 
 /// A histogram with `count` observations, whose schema changes every five days.
 fn histogram(ts_ns: i64, count: f64) -> Sample {
-    let (sum, count) = (count, if count.is_nan() { 0.0 } else { count });
+    let sum = count;
+    let count = if count.is_nan() { 0.0 } else { count };
     let positive = Buckets { spans: vec![(0, 1)], counts: vec![count] };
     let schema = (ts_ns / (5 * DAY_NS) % 2) as i32;
     Sample::Histogram(Box::new(Histogram { schema, count, sum, positive, ..Histogram::default() }))
@@ -181,7 +185,8 @@ fn assert_same(outcome: &MetricOutcome, expected: &MetricOutcome, text: &str) {
         };
         series_of(outcome).iter().flat_map(of_series).collect()
     };
-    let (points, expected) = (points(outcome), points(expected));
+    let expected = points(expected);
+    let points = points(outcome);
     assert!(!expected.is_empty(), "{text}");
     assert_eq!(points.len(), expected.len(), "{text}");
     for (point, expected) in points.iter().zip(&expected) {
@@ -230,7 +235,8 @@ fn functions_have_the_values_that_they_have_over_all_samples() {
         troubled_counter(4, length_ns, histogram),
         troubled_counter(5, length_ns, mixed),
     ];
-    let (in_days, in_hours) = (ListStore::new(series.clone(), DAY_NS), ListStore::new(series, HOUR_NS));
+    let in_days = ListStore::new(series.clone(), DAY_NS);
+    let in_hours = ListStore::new(series, HOUR_NS);
     let whole = steps(DAY_NS, length_ns, 37);
     let shapes =
         [(&in_days, "3h", whole), (&in_days, "3d", whole), (&in_hours, "19d", Steps::instant(length_ns))];
@@ -293,7 +299,8 @@ fn a_chart_of_a_month_is_read_at_once_in_the_memory_of_three_days() {
     let stats = |days: i64| {
         store.evaluate(at("sum(rate(m_total[45m]))", steps(0, days * DAY_NS, 100)), 1 << 30).unwrap().stats
     };
-    let (of_days, of_month) = (stats(3), stats(30));
+    let of_days = stats(3);
+    let of_month = stats(30);
     assert_eq!(of_month.selections, 1);
     assert!(of_month.peak_memory_bytes <= 2 * of_days.peak_memory_bytes, "{of_days:?} {of_month:?}");
 }
@@ -302,9 +309,10 @@ fn a_chart_of_a_month_is_read_at_once_in_the_memory_of_three_days() {
 fn slices_and_batches_give_the_answer_of_one_read_in_a_fraction_of_its_memory() {
     let series =
         |sample: fn(i64, f64) -> Sample| (1..=3).map(move |seed| troubled_counter(seed, 30 * DAY_NS, sample));
-    let (floats, histograms) =
-        (ListStore::new(series(float), HOUR_NS), ListStore::new(series(histogram), 3 * HOUR_NS));
-    let (chart, end) = (steps(0, 30 * DAY_NS, 720), Steps::instant(30 * DAY_NS));
+    let floats = ListStore::new(series(float), HOUR_NS);
+    let histograms = ListStore::new(series(histogram), 3 * HOUR_NS);
+    let chart = steps(0, 30 * DAY_NS, 720);
+    let end = Steps::instant(30 * DAY_NS);
     for (store, text, steps) in [
         (&floats, "sum(rate(m_total[45m]))", chart),
         (&floats, "increase(m_total[30d])", end),
@@ -327,10 +335,8 @@ fn a_query_that_does_not_fit_is_divided_by_steps_or_by_series() {
         ("sum(quantile_over_time(0.5 + 0.4, m_total[1d])) / count(m_total)", Steps::instant(DAY_NS)),
         ("sum(quantile_over_time(0.9, m_total[1h:1m]))", steps(0, DAY_NS, 24)),
     ] {
-        let (at_once, divided) = (
-            store.evaluate(at(text, steps), 1 << 30).unwrap(),
-            store.evaluate(at(text, steps), 200_000).unwrap(),
-        );
+        let at_once = store.evaluate(at(text, steps), 1 << 30).unwrap();
+        let divided = store.evaluate(at(text, steps), 200_000).unwrap();
         assert!(at_once.stats.peak_memory_bytes > 400_000, "{text}");
         assert_same(&divided, &at_once, text);
         assert_eq!(divided.samples.queryable, at_once.samples.queryable, "{text}");
@@ -365,7 +371,8 @@ fn a_line_is_drawn_only_through_stored_neighbours() {
     let square = |minute: i64| (minute * MINUTE_NS, Sample::Float((minute * minute) as f64));
     let sparse = Some(SparseTime { interval_ns: HOUR_NS, until_ns: 9 * DAY_NS });
     let store = ListStore { sparse, ..ListStore::new([(0..14_400).map(square).collect()], DAY_NS) };
-    let (text, steps) = ("avg_over_time(m_total[1d])", steps(DAY_NS, 10 * DAY_NS, 9));
+    let text = "avg_over_time(m_total[1d])";
+    let steps = steps(DAY_NS, 10 * DAY_NS, 9);
     assert_same(
         &store.evaluate(at(text, steps), 1 << 30).unwrap(),
         &store.evaluate_plainly(text, steps),

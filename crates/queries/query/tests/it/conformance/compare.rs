@@ -193,7 +193,8 @@ fn numbers(call: &Value, golden: &Value, actual: Vec<(Labels, Points)>) -> std::
         })
         .collect();
     let mode = call["mode"].as_str().unwrap_or("auto");
-    let (mut a, mut b) = (expected, actual);
+    let mut a = expected;
+    let mut b = actual;
     if mode == "count" {
         // `label_replace` has merged series, so the points of one time may have any order.
         for (_, points) in a.iter_mut().chain(&mut b) {

@@ -41,8 +41,8 @@ impl Layouts {
         let plain = MemoryStore::new();
         append(&plain, signal, rows).await;
         let folders = [(); 2].map(|()| tempfile::tempdir().unwrap());
-        let (stored, crowded) =
-            (open(signal, &folders[0], random).await, open(signal, &folders[1], random).await);
+        let stored = open(signal, &folders[0], random).await;
+        let crowded = open(signal, &folders[1], random).await;
         fill(&stored, signal, rows, random).await;
         append(&crowded, signal, unrelated).await;
         fill(&crowded, signal, rows, random).await;
@@ -75,8 +75,9 @@ pub async fn open(signal: Signal, folder: &TempDir, random: &Random) -> Store {
     config.tuning.block_bytes = ByteSize(random.pick(&[2 << 10, 1 << 20, 1 << 20]));
     config.tuning.tick = Period::seconds(60);
     config.tuning.append_timeout = Period::seconds(60);
-    let (bucket, limits, clock) =
-        (bucket::Bucket::memory(), Limits::default().fixed(), Clock::manual(NOW_NS));
+    let bucket = bucket::Bucket::memory();
+    let limits = Limits::default().fixed();
+    let clock = Clock::manual(NOW_NS);
     let shared =
         SharedResources::new(Arc::new(config), bucket, limits, clock, Registry::default(), POOL.clone());
     let store = Store::open(signal, shared).await.unwrap();

@@ -20,8 +20,11 @@ use query::shared::eval::window::Steps;
 fn lines(random: &Random, seconds: i64, namespace: &str, count: i64) -> Vec<Row> {
     let times = random.pick(&[15, 60]);
     let line = |id: i64| {
-        let (app, pod) = (random.text("json;json;json;logfmt;logfmt;cut"), random.text("a;a;b"));
-        let (status, took, user) = (random.text("200;200;404;500"), random.below(30), random.below(12));
+        let app = random.text("json;json;json;logfmt;logfmt;cut");
+        let pod = random.text("a;a;b");
+        let status = random.text("200;200;404;500");
+        let took = random.below(30);
+        let user = random.below(12);
         let job = ("job", random.text("job-01;job-01;job-01;job-02"));
         let (stored_job, (name, value)) =
             if random.one_in(3) { (Some(job), ("step", "1")) } else { (None, job) };
@@ -83,7 +86,8 @@ impl Grammar<'_> {
 
     /// An expression with whole numbers. Only these are ranked and compared, because rounding could change the outcome.
     fn whole(&self, depth: u32) -> String {
-        let (random, inner) = (self.random, || self.whole(depth - 1));
+        let random = self.random;
+        let inner = || self.whole(depth - 1);
         match if depth == 0 { random.below(5) } else { random.between(4, 13) } {
             0 => format!(
                 "{}_over_time({} {})",
@@ -100,7 +104,8 @@ impl Grammar<'_> {
                 self.unwrapped(&format!("{}_over_time(", random.text("min;max;first;last")), self.grouping())
             }
             4 => {
-                let (op, lines) = (random.text("min;max"), self.unparsed(random.text("json;cut")));
+                let op = random.text("min;max");
+                let lines = self.unparsed(random.text("json;cut"));
                 let value = random.text(r#"took;status;took | __error__="""#);
                 format!(
                     "{op} {} ({op}_over_time({lines} | json | unwrap {value} {})#)",
@@ -202,9 +207,11 @@ impl Request for LogRequest {
 
 /// Compares `first_over_time` or `last_over_time` with the list of the lines in its window.
 async fn check_order(campaign: &mut Campaign, grammar: &Grammar<'_>, request: &LogRequest, stores: &Stores) {
-    let (lines, label) = (grammar.parsed(), grammar.random.text("pod;status;zone"));
-    let (end_ns, seconds, end) =
-        (request.steps.end_ns, grammar.seconds / 4, grammar.random.text("first;last"));
+    let lines = grammar.parsed();
+    let label = grammar.random.text("pod;status;zone");
+    let end_ns = request.steps.end_ns;
+    let seconds = grammar.seconds / 4;
+    let end = grammar.random.text("first;last");
     let list = LogRequest {
         text: format!(r#"{lines} | line_format "{{{{.took}}}} {{{{__line__}}}}" | keep {label}"#),
         steps: Steps { start_ns: end_ns - seconds * SECOND_NS + 1, end_ns: end_ns + 1, step_ns: end_ns },
@@ -232,7 +239,8 @@ async fn check_order(campaign: &mut Campaign, grammar: &Grammar<'_>, request: &L
 
 async fn check_query(campaign: &mut Campaign, grammar: &Grammar<'_>, layouts: &Layouts) {
     let random = grammar.random;
-    let (kind, mut swapped) = (random.below(10), None);
+    let kind = random.below(10);
+    let mut swapped = None;
     let text = match kind {
         0 => grammar.unparsed("json"),
         1 => {
@@ -240,7 +248,8 @@ async fn check_query(campaign: &mut Campaign, grammar: &Grammar<'_>, layouts: &L
                 + random.text(";;| distinct status;| sort by (took desc);| stats count(), max(took) by (pod)")
         }
         2 => {
-            let (by, op) = (grammar.grouping(), random.text("+;*;== bool"));
+            let by = grammar.grouping();
+            let op = random.text("+;*;== bool");
             let [a, b] = [0, 0].map(|depth| format!("sum {by} ({}#)", grammar.whole(depth)));
             swapped = Some(format!("{b} {op} {a}"));
             format!("{a} {op} {b}")
@@ -250,7 +259,8 @@ async fn check_query(campaign: &mut Campaign, grammar: &Grammar<'_>, layouts: &L
     };
     let direction = random.pick(&[Direction::Forward, Direction::Backward]);
     // Many steps for a small result show whether memory grows with lines times steps.
-    let (steps, is_fine) = (random.steps(grammar.seconds), kind >= 2 && random.one_in(15));
+    let steps = random.steps(grammar.seconds);
+    let is_fine = kind >= 2 && random.one_in(15);
     let (text, steps) = if is_fine && swapped.is_none() {
         (format!("avg({text})"), refined(steps, 2000))
     } else {

@@ -24,14 +24,18 @@ fn samples(random: &Random, seconds: i64, namespace: &str) -> Vec<Row> {
     let mut rows = Vec::new();
     for (pod, name) in ["c_total", "c_total", "c_total", "g", "g", "g", "g", "h", "h"].into_iter().enumerate()
     {
-        let (pod, job) = ((pod % 4).to_string(), random.text("a;b;c"));
+        let pod = (pod % 4).to_string();
+        let job = random.text("a;b;c");
         let stream = Labels::from_pairs([("__name__", name), ("ns", namespace), ("job", job), ("pod", &pod)]);
-        let (mut at, end, mut count) = (random.pick(&[0, 0, 40]), random.pick(&[60, SAMPLES_PER_SERIES]), 0);
+        let mut at = random.pick(&[0, 0, 40]);
+        let end = random.pick(&[60, SAMPLES_PER_SERIES]);
+        let mut count = 0;
         while at < end {
             count = random.below(4) + if name == "g" || random.one_in(30) { 0 } else { count };
             let value = count as f64;
             let positive = Buckets { spans: vec![(0, 2)], counts: vec![value, 2.0 * value] };
-            let (schema, count) = ((at / 50) as i32, 3.0 * value);
+            let schema = (at / 50) as i32;
+            let count = 3.0 * value;
             let sample = match name {
                 _ if random.one_in(60) => Sample::Float(f64::from_bits(STALE_BITS)),
                 "h" => Sample::Histogram(Box::new(Histogram {
@@ -43,7 +47,8 @@ fn samples(random: &Random, seconds: i64, namespace: &str) -> Vec<Row> {
                 })),
                 _ => Sample::Float(value),
             };
-            let (ts_ns, mut body) = (START_NS + at * seconds / SAMPLES_PER_SERIES * SECOND_NS, Vec::new());
+            let ts_ns = START_NS + at * seconds / SAMPLES_PER_SERIES * SECOND_NS;
+            let mut body = Vec::new();
             sample.encode(&mut body);
             rows.push(Row { stream: stream.clone(), ts_ns, body, metadata: Labels::default() });
             at += if random.one_in(20) { random.pick(&[0, 9]) } else { 1 };
@@ -80,7 +85,8 @@ impl Grammar<'_> {
 
     /// An expression with whole numbers. Only these are ranked and compared, because rounding could change the outcome.
     fn whole(&self, depth: u32) -> String {
-        let (random, inner) = (self.random, || self.whole(depth - 1));
+        let random = self.random;
+        let inner = || self.whole(depth - 1);
         match if depth == 0 { random.below(4) } else { random.between(4, 11) } {
             0 => self.selector("g;c_total", ""),
             1 => format!("{}_over_time({})", random.text("sum;min;max;first;last"), self.range("g;c_total")),
@@ -139,8 +145,10 @@ struct MetricRequest {
 
 impl Request for MetricRequest {
     async fn ask(&self, stores: &Stores, limits: &Limits) -> Result<Answer> {
-        let (text, Self { steps, lookback_ns, .. }) = (self.text.replace('#', ""), self.clone());
-        let (tenants, expr) = (vec![Tenant::single()], query::promql::parse(&text).expect(&text));
+        let text = self.text.replace('#', "");
+        let Self { steps, lookback_ns, .. } = self.clone();
+        let tenants = vec![Tenant::single()];
+        let expr = query::promql::parse(&text).expect(&text);
         let query = MetricQuery { tenants, text, expr, steps, instant: steps.count() == 1, lookback_ns };
         let outcome = stores.metrics().metrics(query, limits).await?;
         let (MetricAnswer::Vector(series) | MetricAnswer::Matrix(series)) = outcome.answer else {
@@ -162,10 +170,12 @@ fn numbers(value: &Value) -> Vec<f64> {
 }
 
 async fn check_query(campaign: &mut Campaign, grammar: &Grammar<'_>, layouts: &Layouts) {
-    let (random, mut swapped) = (grammar.random, None);
+    let random = grammar.random;
+    let mut swapped = None;
     let text = match random.below(8) {
         0 => {
-            let (by, op) = (grammar.grouping(), random.text("+;*;== bool"));
+            let by = grammar.grouping();
+            let op = random.text("+;*;== bool");
             let [a, b] = [0, 1].map(|depth| format!("sum {by} ({}#)", grammar.whole(depth)));
             swapped = Some(format!("{b} {op} {a}"));
             format!("{a} {op} {b}")

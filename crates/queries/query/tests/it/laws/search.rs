@@ -24,8 +24,10 @@ struct Record {
 /// Records of the stream `plain` have no attributes, so that some pages have none.
 fn record(random: &Random, number: i64) -> Record {
     let app = if number < COUNT / 2 { "plain" } else { random.text("plain;otlp;otlp") };
-    let (mut text, mut stream) = (format!("line n{}", number % 100), vec![("app", app)]);
-    let (mut metadata, mut words) = (vec![("detected_level", "error".to_owned())], Vec::new());
+    let mut text = format!("line n{}", number % 100);
+    let mut stream = vec![("app", app)];
+    let mut metadata = vec![("detected_level", "error".to_owned())];
+    let mut words = Vec::new();
     for name in ["exception_message", "user", "event_name"].into_iter().filter(|_| random.one_in(8)) {
         let word = random.text(WORDS);
         words.push(word);
@@ -49,7 +51,8 @@ fn record(random: &Random, number: i64) -> Record {
         }
     }
     let metadata = Labels::from_pairs(metadata.iter().map(|(name, value)| (*name, value.as_str())));
-    let (stream, ts_ns) = (Labels::from_pairs(stream), START_NS + (number + 1) * SECOND_NS);
+    let stream = Labels::from_pairs(stream);
+    let ts_ns = START_NS + (number + 1) * SECOND_NS;
     Record { row: Row { stream, ts_ns, body: text.into_bytes(), metadata }, words, ids }
 }
 
@@ -112,7 +115,8 @@ async fn searches_find_the_records_with_their_words_and_ids() {
                 1 => format!(r#"{stage} |= "line""#),
                 _ => stage,
             };
-            let (query, limit) = (format!(r#"{{app=~".+"}} {stages}"#), random.pick(&[3, 1000]));
+            let query = format!(r#"{{app=~".+"}} {stages}"#);
+            let limit = random.pick(&[3, 1000]);
             for stores in [&layouts.plain, &layouts.stored, &layouts.crowded] {
                 let QueryResult::Streams(streams) = result(stores, query.clone(), limit).await else {
                     panic!()

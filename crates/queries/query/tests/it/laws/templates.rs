@@ -17,7 +17,8 @@ const NEEDLES: &str = r#"|= "took";|= "/cart took 1";|= "failed";|= "Failed to s
 
 fn lines(random: &Random, minutes: i64) -> Vec<Row> {
     let line = |_| {
-        let (app, message) = (random.text("web;web;jobs"), random.text(MESSAGES));
+        let app = random.text("web;web;jobs");
+        let message = random.text(MESSAGES);
         let text: String = message
             .split_inclusive('#')
             .map(|part| part.replace('#', &random.below(12).to_string()))

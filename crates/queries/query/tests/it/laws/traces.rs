@@ -82,7 +82,9 @@ fn rows(random: &Random, traces: &[Vec<SentSpan>]) -> Vec<Row> {
 /// Hundreds of traces of one span whose parent is missing.
 fn orphans() -> Vec<Row> {
     let orphan = |id: u128| {
-        let (trace_id, start_ns, name) = (id.to_be_bytes(), MIDNIGHT_NS + 1, "orphan".into());
+        let trace_id = id.to_be_bytes();
+        let start_ns = MIDNIGHT_NS + 1;
+        let name = "orphan".into();
         row(&(
             Span { trace_id, span_id: [1; 8], parent_id: [9; 8], start_ns, name, ..Span::default() },
             "web",
@@ -133,8 +135,9 @@ fn trace_labels(id: TraceId) -> Labels {
 
 impl Request for TraceRequest {
     async fn ask(&self, stores: &Stores, limits: &Limits) -> Result<Answer> {
-        let (tenants, range, engine) =
-            (vec![Tenant::single()], self.range, stores.traces().with_lookups_max(self.lookups_max));
+        let tenants = vec![Tenant::single()];
+        let range = self.range;
+        let engine = stores.traces().with_lookups_max(self.lookups_max);
         let pipeline = match query::traceql::parse(&self.text).expect(&self.text).expr {
             Expr::Spans(pipeline) => pipeline,
             Expr::Metrics(expr) => {
@@ -146,7 +149,8 @@ impl Request for TraceRequest {
                 return Ok(Answer::of_series(outcome.await?.series).filtered(|_, value| value != 0.0));
             }
         };
-        let (duration_ns, limit) = (0..=i64::MAX, self.limit);
+        let duration_ns = 0..=i64::MAX;
+        let limit = self.limit;
         let search = SearchRequest {
             tenants,
             pipeline,
@@ -197,7 +201,9 @@ async fn check_model(
     traces: &[Vec<SentSpan>],
     stores: &Stores,
 ) {
-    let (found, mut expected, mut wrong) = (search.answer(stores).await.unwrap(), 0, None);
+    let found = search.answer(stores).await.unwrap();
+    let mut expected = 0;
+    let mut wrong = None;
     for (id, trace) in (1..=TRACES).zip(traces) {
         let starts_ns = selected_starts_ns(&search.text, trace);
         let in_range = starts_ns.iter().filter(|ns| search.range.contains(**ns)).count();
@@ -238,14 +244,16 @@ async fn check_query(campaign: &mut Campaign, random: &Random, traces: &[Vec<Sen
         ";;;;| rate() by (rootName);| count_over_time() by (name) | topk(1);| max_over_time(duration) by (span.n);
         | quantile_over_time(duration, 0.5);| histogram_over_time(duration)",
     );
-    let (range, limit) = (TimeRange::new(start_ns, start_ns + length_ns), random.pick(&[2, 1000]));
+    let range = TimeRange::new(start_ns, start_ns + length_ns);
+    let limit = random.pick(&[2, 1000]);
     let request = TraceRequest {
         text: format!("{spans} {function}"),
         range,
         limit,
         lookups_max: random.pick(&[3, 1000, 1000]),
     };
-    let (expected, stores) = (campaign.check(&request, layouts, random).await, &layouts.stored);
+    let expected = campaign.check(&request, layouts, random).await;
+    let stores = &layouts.stored;
     match random.below(10) {
         0 => {
             let among = TraceRequest {

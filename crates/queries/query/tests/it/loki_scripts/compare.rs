@@ -68,7 +68,8 @@ fn check_series(expected: Vec<Series>, ordered: bool, answer: &QueryResult) -> R
         a.0 == b.0 && a.1.len() == b.1.len() && a.1.iter().zip(&b.1).all(same_point)
     };
     let text = format!("gave {}\n    expected {}", text(&actual), text(&expected));
-    let (mut expected, mut actual) = (expected, actual);
+    let mut expected = expected;
+    let mut actual = actual;
     if !ordered {
         // A series that the answer has twice must not pass for one.
         let mut labels = BTreeMap::new();

@@ -58,9 +58,11 @@ pub enum Message {
 /// hide the others.
 pub fn parse(text: &str) -> Vec<(usize, Result<Command, String>)> {
     let lines: Vec<&str> = text.lines().collect();
-    let (mut commands, mut at) = (Vec::new(), 0);
+    let mut commands = Vec::new();
+    let mut at = 0;
     while at < lines.len() {
-        let (number, head) = (at + 1, without_comment(lines[at]));
+        let number = at + 1;
+        let head = without_comment(lines[at]);
         at += 1;
         if head.is_empty() {
             continue;
@@ -149,7 +151,9 @@ fn add_lines(batch: &mut BatchBuilder, line: &str) -> Result<(), String> {
     let rest = rest.trim_start().strip_prefix('@').ok_or("no time")?.trim_start();
     let (start, mut rest) = rest.split_once(' ').unwrap_or((rest, ""));
     let start_ns = EPOCH_NS + duration(start)?;
-    let (mut step_ns, mut count, mut metadata) = (0, 1, Vec::new());
+    let mut step_ns = 0;
+    let mut count = 1;
+    let mut metadata = Vec::new();
     while let Some(clause) = rest.trim_start().strip_prefix('[') {
         let (clause, after) = clause.split_once(']').ok_or("missing closing bracket")?;
         if let Some(repeat) = clause.strip_prefix("repeat every") {
@@ -200,7 +204,8 @@ fn eval(head: &str, body: &[&str]) -> Result<Eval, String> {
         }
         "range" => {
             let ([_, start, _, end, _, step], query) = words(rest)?;
-            let (start_ns, end_ns) = (EPOCH_NS + duration(start)?, EPOCH_NS + duration(end)?);
+            let start_ns = EPOCH_NS + duration(start)?;
+            let end_ns = EPOCH_NS + duration(end)?;
             (Times::Range(Steps { start_ns, end_ns, step_ns: duration(step)? }), query)
         }
         _ => return Err(format!("unknown kind of query {kind:?}")),
@@ -209,7 +214,9 @@ fn eval(head: &str, body: &[&str]) -> Result<Eval, String> {
 }
 
 fn expected(body: &[&str]) -> Result<Expectation, String> {
-    let (mut series, mut ordered, mut is_empty) = (Vec::new(), false, false);
+    let mut series = Vec::new();
+    let mut ordered = false;
+    let mut is_empty = false;
     for line in body {
         if let Some(failure) = line.strip_prefix("expect fail") {
             let failure = failure.trim();

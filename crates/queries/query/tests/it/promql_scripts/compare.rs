@@ -121,7 +121,8 @@ fn has_same_series(a: &[MetricSeries], b: &[MetricSeries]) -> bool {
         series.sort_by(|a, b| a.labels.cmp(&b.labels));
         series
     };
-    let (a, b) = (sorted(a), sorted(b));
+    let a = sorted(a);
+    let b = sorted(b);
     a.len() == b.len() && a.iter().zip(&b).all(|(a, b)| is_same_series(a, b))
 }
 
@@ -135,7 +136,8 @@ fn is_same_value(a: &Value, b: &Value) -> bool {
     match (a, b) {
         (Value::Float(a), Value::Float(b)) => is_close(*a, *b),
         (Value::Histogram(a), Value::Histogram(b)) => {
-            let (a, b) = (a.without_empty_buckets(), b.without_empty_buckets());
+            let a = a.without_empty_buckets();
+            let b = b.without_empty_buckets();
             let counts = |a: &[(i32, f64)], b: &[(i32, f64)]| {
                 a.len() == b.len() && a.iter().zip(b).all(|(a, b)| a.0 == b.0 && is_close(a.1, b.1))
             };
@@ -157,7 +159,8 @@ fn is_close(a: f64, b: f64) -> bool {
     if a == b || a.is_nan() && b.is_nan() {
         return true;
     }
-    let (sum, difference) = (a.abs() + b.abs(), (a - b).abs());
+    let sum = a.abs() + b.abs();
+    let difference = (a - b).abs();
     if a == 0.0 || b == 0.0 || sum < f64::MIN_POSITIVE {
         return difference < TOLERANCE * f64::MIN_POSITIVE;
     }

@@ -80,7 +80,8 @@ pub fn parse(text: &str) -> Vec<Result<Command, String>> {
     let mut commands = Vec::new();
     let mut at = 0;
     while at < lines.len() {
-        let (start, head) = (at, lines[at].trim());
+        let start = at;
+        let head = lines[at].trim();
         at += 1;
         if head.is_empty() || head.starts_with('#') {
             continue;
@@ -169,7 +170,8 @@ fn start_times(text: &str, step_ns: i64) -> Result<Vec<i64>, String> {
         let sign = item.char_indices().skip(1).find(|(_, c)| ['+', '-'].contains(c)).map(|(at, _)| at);
         let (first, growth) = item.split_at(sign.unwrap_or(item.len()));
         let plain = |text: &str| duration(text.trim_start_matches('+'));
-        let (mut offset_ns, growth_ns) = (plain(first)?, if growth.is_empty() { 0 } else { plain(growth)? });
+        let mut offset_ns = plain(first)?;
+        let growth_ns = if growth.is_empty() { 0 } else { plain(growth)? };
         for _ in 0..=repeats {
             offsets.push(Some(offset_ns));
             offset_ns += growth_ns;

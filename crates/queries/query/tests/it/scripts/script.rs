@@ -131,7 +131,9 @@ fn load(head: &str, body: &[&str]) -> Result<Vec<Batch>, String> {
 fn times(text: &str) -> Result<Vec<i64>, String> {
     let Some((from, rest)) = text.split_once("..") else { return Ok(vec![time(text)?]) };
     let (to, step) = rest.split_once('/').ok_or("times are FROM..TO/STEP")?;
-    let (mut at, to, step) = (time(from)?, time(to)?, period(step)?);
+    let mut at = time(from)?;
+    let to = time(to)?;
+    let step = period(step)?;
     let mut times = Vec::new();
     while at <= to {
         times.push(at);

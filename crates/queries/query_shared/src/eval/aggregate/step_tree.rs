@@ -27,7 +27,8 @@ impl StepTree {
     #[inline]
     pub fn add(&mut self, steps: Range<u32>, aggregate: &PartialAggregate) {
         let leaves = self.is_divided.len();
-        let (mut low, mut high) = (leaves + steps.start as usize, leaves + steps.end as usize);
+        let mut low = leaves + steps.start as usize;
+        let mut high = leaves + steps.end as usize;
         // Climb one level per round. A right child at the start of `low..high`, or a left child at its end,
         // has a parent that extends beyond the range, so it takes the aggregate itself.
         while low < high {

@@ -80,7 +80,8 @@ proptest::proptest! {
     ) {
         let mut tree = StepTree::new(11);
         for plateaus in groups {
-            let (mut expected, mut found) = ([0.0; 11], [0.0; 11]);
+            let mut expected = [0.0; 11];
+            let mut found = [0.0; 11];
             for (first, length, value) in plateaus {
                 let steps = first..(first + length).min(11);
                 steps.clone().for_each(|step| expected[step as usize] += f64::from(value));

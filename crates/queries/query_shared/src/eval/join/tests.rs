@@ -16,7 +16,8 @@ fn add(a: &f64, b: &f64) -> Option<f64> {
 fn metric_labels_are_kept_or_dropped_by_rule() {
     let metric = [("__name__", "a"), ("__type__", "counter"), ("__unit__", "seconds")];
     let other = [("__name__", "b"), ("__type__", "counter"), ("__unit__", "seconds")];
-    let (left, right) = ([one(&metric, &[(0, 1.0)])], [one(&other, &[(0, 2.0)])]);
+    let left = [one(&metric, &[(0, 1.0)])];
+    let right = [one(&other, &[(0, 2.0)])];
     let join = Join { matching: BY_ALL, group: None };
     assert_eq!(join.join(&left, &right, add), Ok(vec![one(&[], &[(0, 3.0)])]));
     let kept = Join { matching: MatchingLabels { metric_labels: MetricLabelsRule::Keep, ..BY_ALL }, ..join };

@@ -29,7 +29,8 @@ proptest! {
         let mut sorted = values.clone();
         sorted.sort_by(f64::total_cmp);
         let rank = q * (sorted.len() - 1) as f64;
-        let (lower, upper) = (rank.floor() as usize, (rank.floor() as usize + 1).min(sorted.len() - 1));
+        let lower = rank.floor() as usize;
+        let upper = (rank.floor() as usize + 1).min(sorted.len() - 1);
         let weight = rank - rank.floor();
         let expected = sorted[lower] * (1.0 - weight) + sorted[upper] * weight;
         prop_assert_eq!(quantile(q, &mut values), expected);

@@ -180,7 +180,8 @@ pub(super) async fn accumulate(
     let no_exemplars = Exemplars::new(aggregate.windows().time_range(), exemplars);
     let rounding = (may_round && aggregate.has_quantiles()).then(|| QuantileRounding::new(&fetcher.budget));
     let memory = rounding.as_ref().map_or(&fetcher.budget, QuantileRounding::memory);
-    let (aggregate, mut collector) = (Arc::new(aggregate), Collector::new(memory, accumulators_max)?);
+    let aggregate = Arc::new(aggregate);
+    let mut collector = Collector::new(memory, accumulators_max)?;
     // The loop makes one pass over the spans, and a second one if the first exceeds `series_max`.
     loop {
         let totals = Totals {
@@ -206,7 +207,8 @@ pub(super) async fn accumulate(
         match filled.finish() {
             ReadingOutcome::ReadAgain(next) => collector = next,
             ReadingOutcome::Accumulators { accumulators, is_cut } => {
-                let (budget, partial) = (fetcher.budget.clone(), accumulation.partial);
+                let budget = fetcher.budget.clone();
+                let partial = accumulation.partial;
                 let (series, lease) =
                     fetcher.pool.run(move || evaluate_windows(&aggregate, accumulators, &budget)).await??;
                 return Ok(AggregateSeries {
@@ -230,7 +232,8 @@ fn evaluate_windows(
     accumulators: Vec<SeriesAccumulators>,
     budget: &ByteBudget,
 ) -> Result<(Vec<StepSeries>, Lease)> {
-    let (mut lease, mut series) = (budget.lease(0)?, Vec::new());
+    let mut lease = budget.lease(0)?;
+    let mut series = Vec::new();
     let mut compared: Vec<(Labels, Accumulator)> = Vec::new();
     let mut evaluate = |labels: Labels, accumulator: Accumulator| -> Result<()> {
         match aggregate {
@@ -308,15 +311,18 @@ impl SpanAccumulation<'_> {
             aggregate: self.aggregate.clone(),
             no_exemplars: self.no_exemplars.clone(),
         });
-        let (condition, columns) = (local_condition(self.aggregate.pipeline()), self.aggregate.columns());
-        let (range, merge) = (self.aggregate.windows().time_range(), |part| self.totals.merge(part));
+        let condition = local_condition(self.aggregate.pipeline());
+        let columns = self.aggregate.columns();
+        let range = self.aggregate.windows().time_range();
+        let merge = |part| self.totals.merge(part);
         self.partial = read_last_versions(self.fetcher, (&condition, &columns), range, sink, merge).await?;
         Ok(())
     }
 
     /// Accumulates complete traces. Returns the number of evaluated traces and of candidates.
     async fn read_traces(&mut self) -> Result<(u64, u64)> {
-        let (mut traces, mut candidates) = (0, 0);
+        let mut traces = 0;
+        let mut candidates = 0;
         for slice in time_slices(self.aggregate.windows().time_range(), TRACE_SLICE_NS).into_iter().rev() {
             let (more_traces, more_candidates) = self.read_traces_in(slice).await?;
             traces += more_traces;
@@ -336,7 +342,8 @@ impl SpanAccumulation<'_> {
         while let Some(batch) = reader.next_batch(usize::MAX).await? {
             evaluated += batch.len() as u64;
             self.partial = self.partial.take().or(batch.partial.clone());
-            let (aggregate, totals) = (self.aggregate.clone(), self.totals.clone());
+            let aggregate = self.aggregate.clone();
+            let totals = self.totals.clone();
             let exemplars = self.no_exemplars.clone();
             let new = move || PartialSeries::new(exemplars.clone());
             let first = new.clone();

@@ -108,7 +108,8 @@ impl CompareAggregate {
     fn add(&self, trace: &Trace<'_>, at: usize, out: &mut PartialSeries) {
         let span = trace.spans()[at];
         let Some(pane) = self.windows.pane(span.span.start_ns()) else { return };
-        let (is_selection, weight) = (self.is_selected(trace, at), out.weigh(&self.weights, &span));
+        let is_selection = self.is_selected(trace, at);
+        let weight = out.weigh(&self.weights, &span);
         if weight == 0.0 {
             return;
         }
@@ -141,7 +142,8 @@ impl CompareAggregate {
             for (intrinsic, GroupKey(value)) in INTRINSICS.iter().zip(&shared) {
                 numbers.extend(self.numbers(is_selection, ("", intrinsic.text()), value.clone(), out));
             }
-            let (resource, scope) = (&span.origin.resource.attributes, &span.origin.scope.attributes);
+            let resource = &span.origin.resource.attributes;
+            let scope = &span.origin.scope.attributes;
             for (prefix, attributes) in [("resource.", resource), ("instrumentation.", scope)] {
                 for (name, value) in attributes {
                     numbers.extend(self.numbers(

@@ -55,7 +55,8 @@ impl Exemplars {
         let Some(slot) = usize::try_from(part).ok().and_then(|part| self.by_part.get_mut(part)) else {
             return;
         };
-        let (trace_id, span_id) = (span.span.trace_id(), span.span.id());
+        let trace_id = span.span.trace_id();
+        let span_id = span.span.id();
         let first = match slot {
             Some(known) if order(known) <= (start_ns, trace_id, span_id) => known,
             slot => slot.insert(SpanExemplar { series: series.clone(), start_ns, trace_id, span_id, value }),

@@ -123,14 +123,17 @@ async fn read_slice<S: SpanSink>(
     sink: Arc<S>,
     merge: &mut impl FnMut(S::Part) -> Result<()>,
 ) -> Result<()> {
-    let (mut jobs, mut has_more) = (FuturesUnordered::new(), true);
+    let mut jobs = FuturesUnordered::new();
+    let mut has_more = true;
     loop {
         while has_more && jobs.len() < CONCURRENT_JOBS.min(fetcher.pool.threads() + 1) {
             let own = runs_of_job(fetcher, &mut reading).await?;
             has_more = !own.is_empty();
-            let (sink, filter) = (sink.clone(), filter.clone());
+            let sink = sink.clone();
+            let filter = filter.clone();
             let add = move || {
-                let (mut part, mut tester) = (sink.new_part(), filter.as_deref().map(RunFilter::tester));
+                let mut part = sink.new_part();
+                let mut tester = filter.as_deref().map(RunFilter::tester);
                 // Accumulators are fastest in time order.
                 for (run, versions, _) in own.iter().rev() {
                     add_own_spans(&*sink, tester.as_mut(), (run, versions), &mut part);
@@ -159,7 +162,9 @@ async fn read_slice<S: SpanSink>(
 /// Reads the runs of the next job, and returns no runs at the end. Spans that may have versions in other runs are set aside.
 async fn runs_of_job(fetcher: &SpanFetcher<'_>, reading: &mut SliceReading<'_>) -> Result<Vec<OwnSpans>> {
     let bytes_max = JOB_BYTES_MAX.min(fetcher.budget.limit_bytes() / JOB_BYTES_PARTS);
-    let (mut own, mut spans, mut bytes) = (Vec::new(), 0, 0);
+    let mut own = Vec::new();
+    let mut spans = 0;
+    let mut bytes = 0;
     while (own.is_empty() || spans < JOB_SPANS && bytes < bytes_max)
         && let Some(next) = fetcher.next_run(&mut reading.runs).await?
     {
@@ -206,9 +211,10 @@ pub(in crate::run) async fn version_prefilters(
     if prefilters.iter().all(|prefilter| !prefilter.predicates.is_empty() || !prefilter.matchers.is_empty())
         && prefilters.iter().any(|prefilter| !prefilter.predicates.is_empty())
     {
-        let (columns, earlier_spans) = (NeededColumns::of_any_span(&[]), fetcher.stats().spans);
-        let (mut runs, mut starts_ns) =
-            (fetcher.prefiltered_runs(&prefilters, range, &columns, None), Vec::new());
+        let columns = NeededColumns::of_any_span(&[]);
+        let earlier_spans = fetcher.stats().spans;
+        let mut runs = fetcher.prefiltered_runs(&prefilters, range, &columns, None);
+        let mut starts_ns = Vec::new();
         while let Some(PrefilteredRun { run, .. }) = fetcher.next_run(&mut runs).await? {
             lease.grow(size_of_val(run.spans.starts_ns()) as u64)?;
             starts_ns.extend_from_slice(run.spans.starts_ns());
@@ -274,7 +280,8 @@ fn add_own_spans<S: SpanSink>(
 ) {
     let mut earlier = if versions.may_repeat_ids { earlier_versions(run) } else { HashSet::new() };
     earlier.extend(&versions.replaced);
-    let (all, shared) = (run.spans.range.clone(), shared_rows(run));
+    let all = run.spans.range.clone();
+    let shared = shared_rows(run);
     let counts = |row: &usize| !shared.contains(row) && (earlier.is_empty() || !earlier.contains(row));
     match tester {
         Some(tester) => {
@@ -297,7 +304,8 @@ fn add_own_spans<S: SpanSink>(
 /// Returns the rows of `run` that a later row supersedes. Versions of a span have the same start time, and
 /// are stored in order of arrival.
 fn earlier_versions(run: &SpanRun) -> HashSet<usize> {
-    let (columns, mut earlier) = (&run.spans.columns, HashSet::new());
+    let columns = &run.spans.columns;
+    let mut earlier = HashSet::new();
     if run.spans.starts_ns().array_windows().all(|[start_ns, next_ns]| start_ns != next_ns) {
         return earlier;
     }

@@ -56,8 +56,8 @@ impl NewerVersions {
         for span in run.spans.spans().rev() {
             let ids = (u128::from_ne_bytes(span.trace_id()), u64::from_ne_bytes(span.id()));
             let identity = self.hasher.hash_one((ids, run.stream.fingerprint ^ u64::from(span.kind())));
-            let (entry, start_ns) =
-                (self.spans.entry(identity, |known| known.0 == identity, |known| known.0), span.start_ns());
+            let entry = self.spans.entry(identity, |known| known.0 == identity, |known| known.0);
+            let start_ns = span.start_ns();
             let (_, newer_ns) = entry.or_insert((identity, start_ns)).into_mut();
             // Versions with the same start time are skipped here, because their arrival order decides between
             // them.

@@ -43,7 +43,8 @@ impl QuantileRounding {
     pub fn apply(&mut self, new: &mut Accumulator) {
         let fits = self.memory.used_bytes() + new.held_bytes() <= self.exact_bytes_max;
         let (false, Accumulator::ValueCounts(panes)) = (fits, new) else { return };
-        let (mut rounded_panes, mut values) = (PaneValueCounts::default(), Vec::new());
+        let mut rounded_panes = PaneValueCounts::default();
+        let mut values = Vec::new();
         for (position, pane) in (0..).map_while(|position| Some((position, panes.pane(position)?))) {
             panes.copy_to(position..position + 1, &mut values);
             for (value, count) in values.iter().copied() {

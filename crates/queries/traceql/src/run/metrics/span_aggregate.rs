@@ -117,7 +117,8 @@ impl SpanAggregate {
         if self.value_field().is_none() && self.decisive != Decisive::Span {
             return self.count_run(run, rows, out);
         }
-        let (columns, origin) = (&*run.spans.columns, &*run.origin);
+        let columns = &*run.spans.columns;
+        let origin = &*run.origin;
         // Series numbers are cached in `known` by form or for the whole run, or in `by_text` by the value of
         // the decisive attribute.
         let mut known = match self.decisive {
@@ -159,7 +160,8 @@ impl SpanAggregate {
 
     /// Adds a contiguous range of `rows` to `out`. If every row counts once for the same series, only the pane boundaries need to be found.
     pub fn add_range(&self, run: &SpanRun, rows: Range<usize>, out: &mut PartialSeries) {
-        let (columns, origin) = (&*run.spans.columns, &*run.origin);
+        let columns = &*run.spans.columns;
+        let origin = &*run.origin;
         let has_weights = || {
             let has_states = columns.details.values.iter().any(|details| !details.trace_state.is_empty());
             self.weights.attribute.is_some() || self.weights.reads_trace_state && has_states
@@ -176,7 +178,9 @@ impl SpanAggregate {
                 let number = out.number_of_origin(origin, |out| {
                     self.series_number(&Trace::new(&[span_at(first)]), 0, None, out)
                 });
-                let (place, weight, spans) = (Some((number, pane)), count as f64, count as u32);
+                let place = Some((number, pane));
+                let weight = count as f64;
+                let spans = count as u32;
                 out.add_count(&SpanCount { form: 0, end_ns, place, weight, spans }, self.accumulator_kind);
                 let mut at = 0;
                 while let Some(wanted) = out.exemplars.first_wanted(&starts_ns[at..count]) {
@@ -191,7 +195,8 @@ impl SpanAggregate {
     /// A faster [`SpanAggregate::add_run`] for counting functions, when a span's form determines its series. Consecutive spans with the
     /// same series and pane are counted first and added together.
     fn count_run(&self, run: &SpanRun, rows: impl Iterator<Item = usize>, out: &mut PartialSeries) {
-        let (columns, origin) = (&*run.spans.columns, &*run.origin);
+        let columns = &*run.spans.columns;
+        let origin = &*run.origin;
         let has_forms = self.decisive == Decisive::Form;
         let mut numbers: Vec<Option<u32>> =
             vec![None; if has_forms { columns.forms.values.len() } else { 1 }];
@@ -206,7 +211,8 @@ impl SpanAggregate {
             let form = columns.forms.numbers.get(row).filter(|_| has_forms).map_or(0, |form| *form as usize);
             if start_ns > group.end_ns || form != group.form {
                 out.add_count(&group, self.accumulator_kind);
-                let (pane, end_ns) = (self.windows.pane(start_ns), self.windows.pane_end(start_ns));
+                let pane = self.windows.pane(start_ns);
+                let end_ns = self.windows.pane_end(start_ns);
                 group = SpanCount { form, end_ns, ..SpanCount::default() };
                 if let Some(pane) = pane {
                     let known = numbers.get(form).copied().flatten();
@@ -247,7 +253,8 @@ impl SpanAggregate {
     /// It is not used for histograms, whose series also depend on the bucket.
     fn add(&self, trace: &Trace<'_>, at: usize, pane: u64, known: &mut Option<u32>, out: &mut PartialSeries) {
         let span = &trace.spans()[at];
-        let (kind, weight) = (self.accumulator_kind, out.weigh(&self.weights, span));
+        let kind = self.accumulator_kind;
+        let weight = out.weigh(&self.weights, span);
         if weight == 0.0 {
             return;
         }
@@ -307,7 +314,8 @@ impl SpanAggregate {
 
     /// Evaluates the function at each step. `quantile_over_time` gives one series for each quantile.
     pub fn series(&self, labels: Labels, accumulator: Accumulator) -> Vec<StepSeries> {
-        let (windows, op) = (&self.windows, range_op(&self.function));
+        let windows = &self.windows;
+        let op = range_op(&self.function);
         let function = |parameter| WindowFunction::new(op, parameter, windows.range_ns());
         match &self.function {
             RangeFunction::Quantile(_, quantiles) => {
@@ -380,7 +388,8 @@ fn any_filter(expr: &SpansetExpr) -> FieldExpr {
         SpansetExpr::Filter(filter) => filter.clone(),
         SpansetExpr::Pipeline(pipeline) => local_condition(pipeline),
         SpansetExpr::Binary(binary) => {
-            let (left, right) = (any_filter(&binary.left), any_filter(&binary.right));
+            let left = any_filter(&binary.left);
+            let right = any_filter(&binary.right);
             FieldExpr::Binary(Box::new(FieldBinary { op: FieldOp::Or, left, right }))
         }
     }

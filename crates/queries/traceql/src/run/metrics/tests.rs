@@ -16,7 +16,8 @@ mod shortcuts;
 
 fn request(query: &str, minutes: i64, step: i64) -> SpanMetricsRequest {
     let Expr::Metrics(expr) = parse(query).unwrap().expr else { panic!("{query}") };
-    let (end_ns, range_ns) = (BASE_NS + minutes * MINUTE_NS, step * MINUTE_NS);
+    let end_ns = BASE_NS + minutes * MINUTE_NS;
+    let range_ns = step * MINUTE_NS;
     SpanMetricsRequest {
         tenants: tenants(),
         expr,
@@ -58,7 +59,8 @@ fn series_texts(found: &SpanMetricsOutcome) -> Vec<String> {
 /// Store with two traces. In the first, shop calls db in the second minute.
 async fn store_with_traces() -> MemoryStore {
     let store = MemoryStore::new();
-    let (code, n) = (|code| ("code", Value::Int(code)), |n| ("n", Value::Int(n)));
+    let code = |code| ("code", Value::Int(code));
+    let n = |n| ("n", Value::Int(n));
     let mut failed = span(1, 2, 1, 1, &[code(500), n(3)]);
     failed.status = 2;
     let shop = vec![span(1, 1, 0, 0, &[code(200), n(1)]), failed, span(2, 1, 0, 3, &[code(200), n(8)])];
@@ -441,8 +443,10 @@ fn are_close(a: &Values, b: &Values) -> bool {
 /// The naive twin of weights: a store that has each span as often as its weight says.
 #[tokio::test]
 async fn a_sampled_span_counts_like_as_many_copies() {
-    let (sampled, copied) = (MemoryStore::new(), MemoryStore::new());
-    let (mut originals, mut copies) = (Vec::new(), Vec::new());
+    let sampled = MemoryStore::new();
+    let copied = MemoryStore::new();
+    let mut originals = Vec::new();
+    let mut copies = Vec::new();
     let kinds = [("", None, 1), ("ot=th:8", None, 2), ("a=b,ot=th:c", Some(0.5), 4), ("", Some(0.125), 8)];
     for (at, (trace_state, ratio, weight)) in
         (0..).zip(kinds.into_iter().chain([("trefoil=unsampled", None, 0)]))

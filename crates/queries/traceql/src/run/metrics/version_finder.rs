@@ -132,7 +132,8 @@ struct RecentRun {
 impl RecentRuns {
     /// Adds `run`. Returns `None` without adding it if that takes too much time or memory.
     fn add(&mut self, run: &SpanRun, held_bytes: u64) -> Option<RunVersions> {
-        let (rows, stream) = (run.spans.range.clone(), run.stream.fingerprint);
+        let rows = run.spans.range.clone();
+        let stream = run.stream.fingerprint;
         let ids = run.spans.columns.span_ids.get(rows.clone())?;
         if ids.len() > self.filter.free_ids || self.lease.bytes() + held_bytes > self.held_bytes_max {
             self.forget(ids.len())?;
@@ -195,7 +196,8 @@ impl RecentRun {
     /// of the search to `comparisons`.
     fn start_of_version(&self, span: SpanRef<'_>, first: usize, comparisons: &mut usize) -> Option<i64> {
         let SpanRows { columns, range, .. } = &self.run.spans;
-        let (first, id) = (first.max(range.start), span.id());
+        let first = first.max(range.start);
+        let id = span.id();
         let ids = columns.span_ids.get(first..range.end).unwrap_or_default();
         for (row, _) in (first..).zip(ids).filter(|(_, other)| **other == id) {
             *comparisons += COMPARISONS_PER_SPAN;
@@ -242,14 +244,15 @@ impl IdFilter {
     /// Adds `ids` from the last to the first. Returns the positions of those that may have been added before, in that order.
     fn add(&mut self, stream: u64, ids: &[SpanId]) -> Vec<usize> {
         const GOLDEN_RATIO: u128 = 0x9e37_79b9_7f4a_7c15;
-        let (words, mut known) = (self.words.as_mut_slice(), Vec::new());
+        let words = self.words.as_mut_slice();
+        let mut known = Vec::new();
         let Some(last_word) = words.len().checked_sub(1) else { return known };
         for (at, id) in ids.iter().enumerate().rev() {
             let product = u128::from(u64::from_le_bytes(*id) ^ stream) * GOLDEN_RATIO;
             let hash = (product >> 64) as u64 ^ product as u64;
             let bit = |shift: u32| 1u64 << ((hash >> shift) % 64);
-            let (word, bits) =
-                (&mut words[(hash >> 24) as usize & last_word], bit(0) | bit(6) | bit(12) | bit(18));
+            let word = &mut words[(hash >> 24) as usize & last_word];
+            let bits = bit(0) | bit(6) | bit(12) | bit(18);
             if *word & bits == bits {
                 known.push(at);
             }

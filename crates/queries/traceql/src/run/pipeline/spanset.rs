@@ -28,7 +28,8 @@ fn combine(trace: &Trace<'_>, op: SpansetOp, left: &[usize], right: &[usize]) ->
         SpansetOp::And if left.is_empty() || right.is_empty() => Vec::new(),
         SpansetOp::And | SpansetOp::Or => marked_spans(&union(&marks(trace, left), &marks(trace, right))),
         SpansetOp::Structural(relation, form) => {
-            let (left, right) = (marks(trace, left), marks(trace, right));
+            let left = marks(trace, left);
+            let right = marks(trace, right);
             let related = intersection(&related_to(trace, relation, &left), &right);
             match form {
                 Form::Plain => marked_spans(&related),

@@ -7,7 +7,8 @@ use std::sync::Mutex;
 /// The early parts of a search over the two days before [`BASE_NS`], then its rest, and the result of the ordinary search.
 async fn parts(store: &MemoryStore, query: &str, limit: usize) -> (Vec<SearchOutcome>, Vec<TraceMatch>) {
     let range = TimeRange::new(BASE_NS - 2 * DAY_NS, BASE_NS);
-    let (request, limits) = (SearchRequest { range, limit, ..search_request(query) }, Limits::default());
+    let request = SearchRequest { range, limit, ..search_request(query) };
+    let limits = Limits::default();
     let parts = Mutex::new(Vec::new());
     let early = |part| -> BoxFuture<'_, Result<()>> {
         parts.lock().unwrap().push(part);

@@ -25,7 +25,8 @@ impl Select for DamagedPast {
 
 #[tokio::test]
 async fn unreadable_old_spans_matter_only_to_traces_that_lack_a_parent() {
-    let (store, limits) = (MemoryStore::new(), Limits::default());
+    let store = MemoryStore::new();
+    let limits = Limits::default();
     let order = [("order", text("x"))];
     // The second trace began before the range, and the third has an earlier root that can be read.
     let roots = [(1, 1, 1), (2, 1, -90), (3, 1, -90), (3, 9, -600)];
@@ -65,7 +66,8 @@ async fn a_search_notes_each_limit_that_can_hide_a_span() {
         (engine(&store), r#"{ name = "op2" }"#, Some("from 2025-03-10T20:00:00Z to 2025-03-10T22:05:00Z")),
         (damaged, r#"{ name = "op2" }"#, Some("cannot be read")),
     ] {
-        let ((engine, notes), range) = (noting(engine), TimeRange::new(BASE_NS, BASE_NS + 5 * MINUTE_NS));
+        let (engine, notes) = noting(engine);
+        let range = TimeRange::new(BASE_NS, BASE_NS + 5 * MINUTE_NS);
         let request = SearchRequest { range, limit: 1, ..search_request(query) };
         let found = engine.search(&request, &Limits::default()).await.unwrap().traces;
         let notes: String = notes.try_iter().map(|(_, text)| text).collect();

@@ -17,7 +17,8 @@ fn push_paths() -> Vec<&'static str> {
 
 /// The admitted callers by call.
 fn expectations() -> BTreeMap<String, Vec<&'static str>> {
-    let (mut by_call, mut callers) = (BTreeMap::new(), Vec::new());
+    let mut by_call = BTreeMap::new();
+    let mut callers = Vec::new();
     for line in include_str!("access.txt").lines().filter(|line| !line.is_empty() && !line.starts_with('#')) {
         if line.starts_with('[') {
             callers = line.trim_matches(['[', ']']).split_whitespace().collect();
@@ -42,7 +43,9 @@ fn every_call_has_an_expectation() {
 
 #[tokio::test]
 async fn every_call_admits_exactly_the_expected_callers() {
-    let (server, expectations, mut wrong) = (Server::start(|_| ()).await, expectations(), Vec::new());
+    let server = Server::start(|_| ()).await;
+    let expectations = expectations();
+    let mut wrong = Vec::new();
     let callers: BTreeSet<_> = expectations.values().flatten().copied().collect();
     for (call, admitted) in &expectations {
         // A number is valid for every placeholder.

@@ -27,7 +27,8 @@ fn changing_calls() -> Vec<String> {
 
 /// The paths at which `permissions` admit a change, without the prefixes of other products.
 async fn open_paths(permissions: &str) -> BTreeSet<String> {
-    let (server, mut open) = (server(permissions).await, BTreeSet::new());
+    let server = server(permissions).await;
+    let mut open = BTreeSet::new();
     for call in changing_calls() {
         if server.send("anonymous", &call, &[], "").await.0 != 403 {
             let path = call.split_once(' ').unwrap().1;
@@ -55,7 +56,8 @@ async fn each_feature_of_prometheus_opens_only_its_own_endpoints() {
 
 #[tokio::test]
 async fn each_refusal_names_a_way_that_allows_the_call() {
-    let (closed, mut opened) = (server("read").await, std::collections::BTreeMap::new());
+    let closed = server("read").await;
+    let mut opened = std::collections::BTreeMap::new();
     for call in changing_calls() {
         let text = closed.send("anonymous", &call, &[], "").await.1;
         let ways = ["anonymous_permissions=", "--web.enable-"];

@@ -26,7 +26,8 @@ async fn send(service: &Router, call: &str, headers: &[(&str, &str)]) -> Respons
 
 #[tokio::test]
 async fn only_probes_the_ui_and_the_ways_to_sign_in_need_no_token() {
-    let (service, mut public) = (service(true), Vec::new());
+    let service = service(true);
+    let mut public = Vec::new();
     let calls =
         rows(&context(Limits::default())).into_iter().map(|row| format!("{} {}", row.method, row.path));
     let others = ["HEAD /ready", "POST /ready", "GET /unknown/ready", "GET /trefoil/api/v1/errors/ready"];
@@ -104,7 +105,8 @@ async fn only_allowed_sites_query_and_they_change_nothing() {
     let answer = by_default.oneshot(request.body(Body::empty()).unwrap()).await.unwrap();
     assert!(answer.status() == 200 && !answer.headers().contains_key(header::ACCESS_CONTROL_ALLOW_ORIGIN));
 
-    let (service, mut open) = (service(true), Vec::new());
+    let service = service(true);
+    let mut open = Vec::new();
     for row in rows(&context(Limits::default())) {
         let call = format!("{} {}", row.method, row.path.replace(['{', '}', '*'], ""));
         let [is_granted, is_readable] = cors_grants(&service, DASHBOARDS, &call).await;
@@ -135,7 +137,8 @@ async fn only_allowed_sites_query_and_they_change_nothing() {
 
 #[tokio::test]
 async fn destructive_calls_reject_parameters_that_they_do_not_know() {
-    let (service, mut checked) = (service(false), 0);
+    let service = service(false);
+    let mut checked = 0;
     let answer = async |call: &str, form: &'static str| {
         let (method, path) = call.split_once(' ').unwrap();
         let request = Request::builder().method(method).uri(format!("/base{path}"));

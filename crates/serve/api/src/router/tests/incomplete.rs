@@ -213,7 +213,8 @@ async fn send(router: &Router, method: &Method, path: &str, body: Vec<u8>) -> An
 async fn server() -> (Arc<Outage>, Context, Router) {
     let outage = Arc::new(Outage::default());
     let context = outage::context(&outage).await;
-    let (router, time_ns) = (http(&context, ""), NOW_NS - 10_000_000_000);
+    let router = http(&context, "");
+    let time_ns = NOW_NS - 10_000_000_000;
     let line = json!({"streams": [{"stream": {"app": "shop"}, "values": [[time_ns.to_string(), LINE]]}]});
     let point = json!({"timeUnixNano": time_ns.to_string(), "asDouble": 1});
     let sample = json!({"resourceMetrics": [{"scopeMetrics": [{"metrics": [{"name": "up", "gauge": {"dataPoints": [point]}}]}]}]});
@@ -275,7 +276,8 @@ async fn an_outage_is_no_rate_of_zero() {
 #[tokio::test]
 async fn no_endpoint_answers_as_if_all_were_well() {
     let (outage, context, router) = server().await;
-    let (mut reading, mut failures) = (0, Vec::new());
+    let mut reading = 0;
+    let mut failures = Vec::new();
     for row in rows(&context).iter().filter(|row| matches!(row.effect, Reads)) {
         for (path, body) in requests(row) {
             match check(&router, &outage, row, &path, body).await {

@@ -176,7 +176,8 @@ impl Comparison {
                 [one.tail(caller, &row.path, time_ns).await, other.tail(caller, &row.path, time_ns).await]
                     .map(normalized)
             };
-            let (all, own) = (ask(&one.admin, time_ns).await, ask(&self.reader, time_ns + 10).await);
+            let all = ask(&one.admin, time_ns).await;
+            let own = ask(&self.reader, time_ns + 10).await;
             assert_eq!(own[0], own[1], "{}", row.path);
             groups.push((row.path, all[0] != all[1]));
         }
@@ -187,13 +188,15 @@ impl Comparison {
     async fn compare(&mut self, row: &Row, group: &[(String, Vec<u8>)]) -> Option<bool> {
         let [one, other] = &self.servers;
         let stranger = one.reader(&[r#"{namespace="none"}"#], &[]);
-        let (mut differs, mut is_rejected) = (false, true);
+        let mut differs = false;
+        let mut is_rejected = true;
         let mut shows_own = EMPTY.iter().any(|end| row.path.ends_with(end));
         for request in group {
             let ask = async |caller| {
                 (answer(one, caller, row, request).await, answer(other, caller, row, request).await)
             };
-            let (all, own) = (ask(&one.admin).await, ask(&self.reader).await);
+            let all = ask(&one.admin).await;
+            let own = ask(&self.reader).await;
             if own.0 != own.1 {
                 self.failures.push(format!("{} leaks:{}", request.0, difference(&own.0.1, &own.1.1)));
             }
@@ -219,8 +222,8 @@ impl Comparison {
     /// Checks that `secret` is in the unrestricted answers over gRPC, and in none of the reader's.
     async fn check_grpc(&self, secret: &str, attribute: &str) {
         let server = &self.servers[0];
-        let (search, metrics) =
-            (format!("{{}} | select({attribute})"), format!("{{}} | rate() by ({attribute})"));
+        let search = format!("{{}} | select({attribute})");
+        let metrics = format!("{{}} | rate() by ({attribute})");
         for (method, field, text) in [
             ("Search", 8, search.as_str()),
             ("SearchTagValuesV2", 1, attribute),

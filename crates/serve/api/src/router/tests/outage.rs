@@ -92,8 +92,10 @@ pub async fn context(outage: &Arc<Outage>) -> Context {
             store.select = outage.clone();
         }
     });
-    let (clock, quotas) = (context.clock(), context.quotas());
-    let (rules, alertmanager) = (rule_services(&context, outage), alertmanager(&context, outage));
+    let clock = context.clock();
+    let quotas = context.quotas();
+    let rules = rule_services(&context, outage);
+    let alertmanager = alertmanager(&context, outage);
     alertmanager.for_tenant(&Tenant::single()).ready().await;
     rules.store.as_ref().unwrap().refresh().await.unwrap();
     let deletes = deletion::deletes::DeleteRequests::new(
@@ -148,7 +150,8 @@ fn alertmanager(context: &Context, outage: &Arc<Outage>) -> Arc<AlertmanagerServ
 }
 
 fn rule_services(context: &Context, outage: &Arc<Outage>) -> RuleServices {
-    let (pool, clock) = (context.pool().clone(), context.clock().clone());
+    let pool = context.pool().clone();
+    let clock = context.clock().clone();
     let stores = PerSignal::new(|_| -> Arc<dyn Select> { outage.clone() });
     let environment = rules::evaluator::Environment {
         engines: rules::engines::Engines::new(stores, context.limits().clone(), pool.clone(), clock.clone()),

@@ -129,7 +129,8 @@ async fn saving_a_group_that_keeps_a_narrower_policy_gives_a_warning() {
 
 #[tokio::test]
 async fn a_person_who_sees_the_errors_of_other_teams_is_warned_that_a_mark_does_not_reach_them() {
-    let (server, call) = (server().await, "PUT /trefoil/api/v1/errors/0000000000000001/state");
+    let server = server().await;
+    let call = "PUT /trefoil/api/v1/errors/0000000000000001/state";
     for (caller, is_warned) in
         [("shop,viewer", true), ("shop", false), ("shop,bank", false), ("editor", false)]
     {

@@ -42,8 +42,9 @@ impl Peers for Peer {
 
 #[tokio::test(start_paused = true)]
 async fn a_node_without_the_bucket_learns_of_new_and_revoked_tokens_from_its_peer() {
-    let (directory, bucket, mut config) =
-        (tempfile::tempdir().unwrap(), Bucket::memory(), Config::for_tests());
+    let directory = tempfile::tempdir().unwrap();
+    let bucket = Bucket::memory();
+    let mut config = Config::for_tests();
     config.common.path_prefix = directory.path().to_string_lossy().into_owned();
     config.trefoil.require_token = true;
     let buckets = [bucket.reconnect(), bucket.reconnect()];

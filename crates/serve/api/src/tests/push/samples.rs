@@ -90,7 +90,8 @@ fn v2(names: &[&str]) -> Vec<u8> {
         out.extend_from_slice(symbol.as_bytes());
     }
     for at in 0..names.len() {
-        let (mut sample, mut series) = (vec![1 << 3 | 1], Vec::new());
+        let mut sample = vec![1 << 3 | 1];
+        let mut series = Vec::new();
         sample.extend_from_slice(&1.5f64.to_le_bytes());
         put_varint(&mut sample, 2, NOW_MS as u64);
         put_bytes(&mut series, 1, &[1, at as u8 + 2]);
@@ -296,8 +297,8 @@ async fn series_rejected_by_the_store_are_counted_and_reported() {
 
 #[tokio::test]
 async fn a_delete_request_with_an_empty_value_does_not_select_all_series() {
-    let (context, form) =
-        (context(&MemoryStore::new()), [("content-type", "application/x-www-form-urlencoded")]);
+    let context = context(&MemoryStore::new());
+    let form = [("content-type", "application/x-www-form-urlencoded")];
     for (selector, status) in [(r#"{user=""}"#, 400), ("{}", 400), (r#"up{user=""}"#, 200)] {
         let body = format!("dry_run=true&metrics={selector}").into_bytes();
         let answer = post(&context, "/trefoil/api/v1/deletes", &form, body).await;

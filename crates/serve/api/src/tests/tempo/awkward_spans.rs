@@ -48,7 +48,8 @@ async fn an_unknown_trace_is_empty_in_the_second_version() {
 
 #[tokio::test]
 async fn only_zipkin_gets_spans_that_share_an_id() {
-    let (server, client) = (json!({"kind": 2}), json!({"kind": 3}));
+    let server = json!({"kind": 2});
+    let client = json!({"kind": 3});
     let context = with_spans(&[
         span(1, 0, "root", &server),
         span(4, 1, "call", &client),
@@ -85,7 +86,8 @@ async fn only_zipkin_gets_spans_that_share_an_id() {
 #[tokio::test]
 async fn all_values_of_a_name_in_a_search_have_one_plain_type() {
     let items = json!({"arrayValue": {"values": [text("book"), text("pen")]}});
-    let (code, half) = (json!({"intValue": "500"}), json!({"doubleValue": 0.5}));
+    let code = json!({"intValue": "500"});
+    let half = json!({"doubleValue": 0.5});
     let first = [
         attribute("items", &items),
         attribute("code", &code),
@@ -195,7 +197,8 @@ async fn a_streaming_search_sends_each_trace_once_and_newest_first() {
     let body = b"\0\0\0\0\x06\x20\x02\x42\x02{}".to_vec();
     let answer =
         call(&context, Request::post("/tempopb.StreamingQuerier/Search").body(body.into()).unwrap()).await;
-    let (mut rest, mut messages) = (&answer.body[..], Vec::new());
+    let mut rest = &answer.body[..];
+    let mut messages = Vec::new();
     while let Some((head, tail)) = rest.split_first_chunk::<5>() {
         let (message, tail) =
             tail.split_at(u32::from_be_bytes([head[1], head[2], head[3], head[4]]) as usize);

@@ -104,7 +104,8 @@ fn integer(value: &Value, kind: &Kind, dialect: Dialect) -> Option<i128> {
 pub fn check_protobuf(path: &str, mut bytes: &[u8], message: &Fields) -> Result<(), String> {
     while !bytes.is_empty() {
         let tag = varint(&mut bytes).ok_or_else(|| format!("{path}: cut"))?;
-        let (number, wire_type) = (tag >> 3, tag & 7);
+        let number = tag >> 3;
+        let wire_type = tag & 7;
         let field = message.iter().find(|(known, _, _)| u64::from(*known) == number);
         let (_, name, kind) = field.ok_or_else(|| format!("{path}: unknown field {number}"))?;
         let path = format!("{path}.{name}");

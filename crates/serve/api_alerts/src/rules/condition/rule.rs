@@ -101,7 +101,8 @@ impl SplitRule {
 
     fn parse_plain(plain: String, ambiguous: Ambiguous) -> Result<Self> {
         let expression = Expression::parse(&mcp::variables::with_placeholders(&plain), ambiguous)?;
-        let (root, language) = (Node::of(&expression), expression.language());
+        let root = Node::of(&expression);
+        let language = expression.language();
         Ok(Self { written: plain.clone(), plain, root, language, fires_without_data: false })
     }
 
@@ -114,7 +115,8 @@ impl SplitRule {
     }
 
     fn replaced(&self, place: &Range<usize>, text: &str) -> String {
-        let (before, after) = (self.plain.get(..place.start), self.plain.get(place.end..));
+        let before = self.plain.get(..place.start);
+        let after = self.plain.get(place.end..);
         [before.unwrap_or_default(), text, after.unwrap_or_default()].concat()
     }
 
@@ -160,12 +162,14 @@ impl SplitRule {
             return None;
         }
         let Some(node) = self.watched_values() else {
-            let (rule, inputs) = (self.text_of(&self.root), self.watched_inputs()?);
+            let rule = self.text_of(&self.root);
+            let inputs = self.watched_inputs()?;
             return Some(
                 self.replaced(&self.root.place, &format!("{rule} or (vector(0) unless on () ({inputs}))")),
             );
         };
-        let (values, rule) = (self.text_of(node), self.text_of(&self.root));
+        let values = self.text_of(node);
+        let rule = self.text_of(&self.root);
         // `zeros` has a 0 for each series seen within `MEMORY`, or a single 0 if there was none. If the
         // condition holds for 0, the zeros are added to the compared values. Otherwise they form a separate
         // `or` branch that fires for missing series.
@@ -248,7 +252,8 @@ impl SplitRule {
 
     /// The parts that the form of a rule needs.
     pub fn form(&self) -> Value {
-        let (mut form, values) = (self.summary(), self.values());
+        let mut form = self.summary();
+        let values = self.values();
         let quantity = find_comparison(&self.root).map_or(&self.root, |one| one.values).quantity;
         form["source"] = match page_query::span_query_in(&values) {
             Some(text) => json!({"text": text, "language": "traceql"}),

@@ -117,7 +117,8 @@ fn the_origin_of_a_query_decides_its_language_only_if_both_are_possible() {
 
 #[test]
 fn the_form_finds_the_threshold_of_each_shipped_alert() {
-    let (catalog, names) = (integrations::Catalog::default(), integrations::StoredNames::default());
+    let catalog = integrations::Catalog::default();
+    let names = integrations::StoredNames::default();
     for alert in catalog.iter().flat_map(|integration| &integration.alerts) {
         let rule = alert.expression(None, &names);
         let form = ask(&rule, "language=promql");

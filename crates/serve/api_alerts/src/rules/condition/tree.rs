@@ -75,7 +75,8 @@ fn promql_node(expr: &metrics::Expr) -> Node {
     match expr {
         metrics::Expr::Paren(paren) => Node { place, ..promql_node(&paren.expr) },
         metrics::Expr::Binary(binary) => {
-            let (left, right) = (promql_node(&binary.left), promql_node(&binary.right));
+            let left = promql_node(&binary.left);
+            let right = promql_node(&binary.right);
             Node::binary(
                 place,
                 Operation { operator: binary.op.text(), is_bool: binary.return_bool, left, right },
@@ -185,8 +186,8 @@ fn traceql_root(expr: &spans::MetricsExpr, text: &str) -> Node {
         && let Some([left, right]) = outline.split(&place, comparison.text())
     {
         let operator = if comparison.text() == "=" { "==" } else { comparison.text() };
-        let (left, right) =
-            (Node::leaf(left, traceql_quantity(inner)), Node::leaf(right, traceql_number(literal)));
+        let left = Node::leaf(left, traceql_quantity(inner));
+        let right = Node::leaf(right, traceql_number(literal));
         return Node::binary(place, Operation { operator, is_bool: false, left, right });
     }
     Node::leaf(place, traceql_quantity(expr))

@@ -88,9 +88,11 @@ pub struct TailSession {
 impl TailSession {
     /// A session that first sends `history`, with the `warnings` that say why it may lack lines.
     pub fn new(config: SessionConfig, history: Vec<TailLine>, warnings: Vec<String>) -> Self {
-        let (hasher, now) = (RandomState::new(), Instant::now());
+        let hasher = RandomState::new();
+        let now = Instant::now();
         let hashes = history.iter().map(|line| hash(&hasher, line)).collect();
-        let (queue, dropped) = (VecDeque::new(), Vec::new());
+        let queue = VecDeque::new();
+        let dropped = Vec::new();
         let mut session = Self { config, queue, dropped, warnings, history: hashes, hasher };
         // Equal ranks keep the order that the history has.
         history.into_iter().for_each(|line| session.push(now, 0, line));
@@ -214,7 +216,8 @@ impl TailSession {
         }
         let mut lines: Vec<TailLine> = self.queue.drain(..count).map(|(.., line)| line).collect();
         self.config.queue_memory.shrink(lines.iter().map(held_bytes).sum());
-        let (mut dropped, warnings) = (std::mem::take(&mut self.dropped), std::mem::take(&mut self.warnings));
+        let mut dropped = std::mem::take(&mut self.dropped);
+        let warnings = std::mem::take(&mut self.warnings);
         for warning in &warnings {
             // logcli prints the time and the labels of dropped entries, and does not know the field `warnings`.
             let ts_ns = self.config.clock.now_ns();

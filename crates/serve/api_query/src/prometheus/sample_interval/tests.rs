@@ -13,7 +13,8 @@ fn every(interval_s: usize, minutes: Range<i64>) -> Vec<i64> {
 
 /// Measures the first two hours. Each sample is up to 40 ms late, and is followed by `exemplars`.
 async fn measured_s(series: &[Vec<i64>], exemplars: i64) -> i64 {
-    let (store, mut batch) = (MemoryStore::new(), BatchBuilder::new(Tenant::single(), Signal::Sample, 0));
+    let store = MemoryStore::new();
+    let mut batch = BatchBuilder::new(Tenant::single(), Signal::Sample, 0);
     for (number, times_s) in series.iter().enumerate() {
         for time_s in times_s {
             let ts_ns = time_s * SECOND_NS + time_s % 41 * MS_NS;
@@ -53,7 +54,8 @@ async fn the_slowest_series_decides() {
 
 #[tokio::test]
 async fn a_downsampled_series_has_the_interval_of_its_restored_samples() {
-    let (store, mut batch) = (MemoryStore::new(), BatchBuilder::new(Tenant::single(), Signal::Sample, 0));
+    let store = MemoryStore::new();
+    let mut batch = BatchBuilder::new(Tenant::single(), Signal::Sample, 0);
     for ts_ns in [1, 2, 3].map(|at| at * 30 * MINUTE_NS) {
         let segment = Segment::new(ts_ns - 30 * MINUTE_NS, ts_ns, 59, 30 * MINUTE_NS).unwrap();
         batch.add_row(RowRef { ts_ns, body: &float_body(1.0), metadata: segment.metadata().as_ref() });

@@ -54,7 +54,8 @@ impl Schedule {
                 .push(Tenant { name: name.to_owned(), position: next_slice(self.least_tenant_position()) });
             self.tenants.len() - 1
         });
-        let (id, position) = (self.next_id, next_slice(self.least_position(tenant)));
+        let id = self.next_id;
+        let position = next_slice(self.least_position(tenant));
         self.next_id += 1;
         self.queries.push(Query {
             id,

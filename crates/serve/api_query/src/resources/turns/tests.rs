@@ -37,7 +37,8 @@ async fn percents_polled(turns: [Arc<ReadingTurn>; 2]) -> [u32; 2] {
 #[tokio::test(start_paused = true)]
 async fn long_queries_take_turns_while_scans_or_evaluations_wait_for_threads() {
     let context = Context::with_store(Arc::new(MemoryStore::new()), Pool::new(1).unwrap());
-    let (tenant, readers) = (Arc::new(TenantResources::new(&context)), Readers::default());
+    let tenant = Arc::new(TenantResources::new(&context));
+    let readers = Readers::default();
     let evaluation = QueryResources::new(&tenant, &limits::Limits::default(), &Readers::default(), "a").pool;
     let two_queries = || [(); 2].map(|()| Arc::new(readers.add(tenant.clone(), "a")));
     assert_eq!(percents_polled(two_queries()).await, [100; 2], "no job waits");
@@ -66,7 +67,8 @@ async fn a_selection_that_collects_missing_data_itself_keeps_it_from_the_respons
         }
     }
     let [response, own] = [(); 2].map(|()| model::PartialResponse::default());
-    let (store, turn) = (Arc::new(DamagedStore), Arc::new(Readers::default().add(tenant(), "a")));
+    let store = Arc::new(DamagedStore);
+    let turn = Arc::new(Readers::default().add(tenant(), "a"));
     let select = TurnSelect { store, turn, oldest_ns: i64::MIN, completeness: response.completeness() };
     let budget = base::ByteBudget::unbounded("test");
     let all = Selection::new(model::Tenant::single(), model::Signal::Span, TimeRange::ALL, budget);

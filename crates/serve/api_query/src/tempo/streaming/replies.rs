@@ -68,7 +68,8 @@ where
     F: Future<Output = Result<Reply, PushError>> + Send + 'static,
 {
     let (sender, steps) = mpsc::unbounded_channel();
-    let (query, mut job) = (query(EarlyReplies(sender.clone())), base::task::Group::new());
+    let query = query(EarlyReplies(sender.clone()));
+    let mut job = base::task::Group::new();
     job.spawn_job("streaming_query", async move {
         let _ = sender.send(Step::Last(query.await));
     });

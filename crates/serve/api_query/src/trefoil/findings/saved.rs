@@ -45,7 +45,8 @@ fn encode(mut saved: SavedFindings, services: &[String], redactor: Option<&Redac
         saved.notes.iter_mut().for_each(|note| *note = redactor.text(note).into_owned());
     }
     // The findings may take half of the size limit. The other half is left for the notes.
-    let (count, mut bytes) = (saved.findings.len(), 0);
+    let count = saved.findings.len();
+    let mut bytes = 0;
     saved.findings.retain(|finding| {
         bytes += finding.to_string().len();
         bytes <= DIAGNOSIS_BYTES_MAX / 2

@@ -64,7 +64,8 @@ fn sorted(mut levels: Vec<(f64, f64)>) -> Vec<(f64, f64)> {
 /// Converts OTLP's per-bucket counts into the cumulative counts of Prometheus. Missing counts are taken as 0.
 fn histogram(point: &HistogramDataPoint<'_>) -> Point {
     let counts = point.bucket_counts.iter().map(|count| *count as f64).chain(std::iter::repeat(0.0));
-    let (mut levels, mut total) = (sorted(point.explicit_bounds.iter().copied().zip(counts).collect()), 0.0);
+    let mut levels = sorted(point.explicit_bounds.iter().copied().zip(counts).collect());
+    let mut total = 0.0;
     for (_, count) in &mut levels {
         total += *count;
         *count = total;

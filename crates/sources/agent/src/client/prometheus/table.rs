@@ -125,8 +125,9 @@ impl Table {
             Ok(data) => data,
             Err(error) => return DroppedPoints { points: 1, reason: error.to_string() },
         };
-        let (naming, untyped, mut dropped) =
-            (self.naming.clone(), untyped(request), DroppedPoints::default());
+        let naming = self.naming.clone();
+        let untyped = untyped(request);
+        let mut dropped = DroppedPoints::default();
         for resource in &data.resources {
             self.add_target(&resource.attributes, now, &mut dropped);
             for scope in &resource.scopes {
@@ -145,8 +146,8 @@ impl Table {
         if identity.values().filter(|value| !value.is_empty()).count() < 2 {
             return;
         }
-        let (name, labels) =
-            (self.naming.in_namespace("target_info"), self.naming.target_labels(resource, false));
+        let name = self.naming.in_namespace("target_info");
+        let labels = self.naming.target_labels(resource, false);
         let series = Series {
             point: Point { value: 1.0, ..Point::default() },
             labels: Some(label_text(&labels)),

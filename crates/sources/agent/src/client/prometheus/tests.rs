@@ -39,7 +39,8 @@ fn deltas_add_up_until_there_is_a_gap() {
 
 #[test]
 fn a_full_table_updates_its_series_and_takes_new_ones_after_they_expire() {
-    let (mut table, now) = (table(10_000), Instant::now());
+    let mut table = table(10_000);
+    let now = Instant::now();
     let dropped = table.add(&deltas(100, 1, 2), now);
     assert!(dropped.points > 50 && dropped.reason.contains("max_size"));
     assert_eq!(table.add(&deltas(1, 2, 3), now).points, 0);

@@ -66,7 +66,8 @@ fn add(pairs: &mut Pairs, name: String, value: &AnyValue<'_>) {
 
 /// Reads a body that is one line of logfmt. A word without `=` is a key with an empty value.
 fn parse(text: &str) -> Option<Pairs> {
-    let (mut pairs, mut rest) = (Pairs::new(), Some(text.trim()).filter(|text| !text.contains('\n'))?);
+    let mut pairs = Pairs::new();
+    let mut rest = Some(text.trim()).filter(|text| !text.contains('\n'))?;
     while !rest.is_empty() {
         let (name, tail) = word(rest);
         let (value, tail) = match tail.strip_prefix('=') {

@@ -61,7 +61,8 @@ pub fn metrics(rows: &[&SeriesRow], options: MetricOptions) -> Vec<Record<'stati
 /// Expands sparse buckets. Returns the index of the first bucket and all counts from there on; `None` if
 /// there are too many.
 fn dense(buckets: &Buckets) -> Option<(i64, Vec<u64>)> {
-    let (mut counts, mut left) = (Vec::new(), buckets.counts.iter());
+    let mut counts = Vec::new();
+    let mut left = buckets.counts.iter();
     let mut first = 0;
     // The first span's distance is the index of its first bucket. A later span's is the gap after the
     // previous span.
@@ -88,7 +89,8 @@ fn set_exponential(point: &mut Record<'static>, histogram: &Histogram) -> Option
         if counts.is_empty() {
             continue;
         }
-        let (mut message, mut packed) = (Vec::new(), Vec::new());
+        let mut message = Vec::new();
+        let mut packed = Vec::new();
         // A bucket index refers to the lower bound in OTLP, but to the upper bound in Prometheus.
         put_varint(&mut message, 1, zigzag(first - 1));
         counts.iter().for_each(|count| varint::put(&mut packed, *count));

@@ -13,7 +13,8 @@ const WORD_BYTES: usize = 96;
 
 /// Splits `parts` into the debug lines and everything else, in that order.
 pub fn split(parts: &[Part]) -> (Vec<Part>, Vec<Part>) {
-    let (mut debug, mut others) = (Vec::new(), Vec::new());
+    let mut debug = Vec::new();
+    let mut others = Vec::new();
     for part in parts {
         let Content::Lines(batch) = &part.content else {
             others.push(part.clone());
@@ -49,7 +50,8 @@ pub fn is_debug(labels: LabelsRef<'_>, row: &RowRef<'_>) -> bool {
     // Set when the previous word was the name of a level field, as in `level=` or `"level":`.
     let mut level_follows = false;
     for (start, word) in words(text) {
-        let (before, after) = (&text[..start], &text[start + word.len()..]);
+        let before = &text[..start];
+        let after = &text[start + word.len()..];
         if std::mem::take(&mut level_follows) {
             // A message may quote another line, so all levels must agree.
             if Level::of_common_word(word) != Some(Level::Debug) {

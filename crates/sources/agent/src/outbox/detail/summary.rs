@@ -76,7 +76,9 @@ impl Summary {
         let entry = |(key, times): (String, String)| {
             let (tenant, server) = key.split_once('|')?;
             let mut times = times.split(' ').map(|time| time.parse().ok());
-            let (first, last, written) = (times.next()??, times.next()??, times.next()??);
+            let first = times.next()??;
+            let last = times.next()??;
+            let written = times.next()??;
             Some((
                 (tenant.to_owned(), server.to_owned()),
                 Times { rows: (first, last), written: (written, written) },

@@ -61,7 +61,8 @@ fn fetch(detail: &Detail, tenant: &str, selector: &str, (start_ms, end_ms): (i64
     let client = ClientConfig { name: "main".into(), tenant_id: "own".into(), ..ClientConfig::default() };
     let request = DetailRequest { selector: selector.into(), start_ms, end_ms, ..DetailRequest::default() };
     let selection = DetailSelection::new(&request, &client, tenant).unwrap();
-    let (mut times, mut from) = (Vec::new(), START);
+    let mut times = Vec::new();
+    let mut from = START;
     loop {
         let portion = detail.read(&selection, from).unwrap();
         for part in &portion.record.parts {
@@ -116,7 +117,8 @@ async fn a_request_gets_its_tenant_server_streams_and_times_also_after_a_restart
 
 #[tokio::test]
 async fn the_oldest_detail_goes_by_size_and_by_age() {
-    let (directory, clock) = (tempfile::tempdir().unwrap(), Clock::manual(0));
+    let directory = tempfile::tempdir().unwrap();
+    let clock = Clock::manual(0);
     let detail = open(directory.path(), 1 << 20, &clock);
     let file_bytes = || -> u64 {
         let files = std::fs::read_dir(directory.path().join(DIRECTORY)).unwrap();

@@ -43,7 +43,8 @@ fn only_error_lines_point_to_traces() {
         ("info", "error trace_id=ID", false),
     ] {
         for name in ["level", "Level", "SeverityText"] {
-            let (labels, mut is_found) = (Labels::from_pairs([(name, level)]), false);
+            let labels = Labels::from_pairs([(name, level)]);
+            let mut is_found = false;
             let line = text.replace("ID", &id);
             in_line([LabelsRef::EMPTY, labels.as_ref()], line.as_bytes(), &mut |id| is_found |= id == ID);
             assert_eq!(is_found, expected, "{name}={level} {text}");

@@ -52,7 +52,8 @@ struct Setup {
 impl Setup {
     fn config(&self) -> AgentConfig {
         let job = |name: &str| json!({"job_name": name, "static_configs": [{"labels": {"__path__": self.directory.path().join(name)}}]});
-        let (mut clients, mut jobs) = (Vec::new(), vec![job("all")]);
+        let mut clients = Vec::new();
+        let mut jobs = vec![job("all")];
         for (at, tenant) in self.tenants.iter().enumerate() {
             let name = format!(
                 "{} {}",
@@ -109,7 +110,8 @@ impl Setup {
 }
 
 async fn run_history(seed: u64) {
-    let (mut random, proxy) = (StdRng::seed_from_u64(seed), Arc::<Mutex<Proxy>>::default());
+    let mut random = StdRng::seed_from_u64(seed);
+    let proxy = Arc::<Mutex<Proxy>>::default();
     let mut setup = Setup {
         directory: tempfile::tempdir().unwrap(),
         url: start_proxy(proxy.clone()).await,
@@ -124,7 +126,9 @@ async fn run_history(seed: u64) {
     let start = async |setup: &Setup| {
         Agent::start(setup.config(), options(&setup.directory.path().join("agent"))).await.unwrap()
     };
-    let (mut agent, mut expected, mut removed) = (start(&setup).await, Lines::new(), Vec::new());
+    let mut agent = start(&setup).await;
+    let mut expected = Lines::new();
+    let mut removed = Vec::new();
     for step in 0..5 {
         proxy.lock().rejection = StatusCode::from_u16(*[404, 429, 502].choose(&mut random).unwrap()).ok();
         expected.extend(setup.write_lines(&agent, step).await);

@@ -25,7 +25,8 @@ async fn a_source_that_cannot_be_prepared_leaves_everything_as_it_was() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_agent_is_not_ready_while_its_port_is_taken() {
-    let (dir, taken) = (tempfile::tempdir().unwrap(), std::net::TcpListener::bind("127.0.0.1:0").unwrap());
+    let dir = tempfile::tempdir().unwrap();
+    let taken = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     let address = taken.local_addr().unwrap().to_string();
     let agent = Agent::start(config(json!({"scrape_configs": [syslog("a", &address)]})), options(dir.path()))
         .await
@@ -39,7 +40,8 @@ async fn an_agent_is_not_ready_while_its_port_is_taken() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_running_scraper_gets_the_new_jobs() {
-    let (dir, (url, requests)) = (tempfile::tempdir().unwrap(), server().await);
+    let dir = tempfile::tempdir().unwrap();
+    let (url, requests) = server().await;
     let scraping = |path: &str| {
         let targets = json!([{"targets": [url.trim_start_matches("http://")]}]);
         let job = json!({"job_name": "a", "scrape_interval": "1s", "metrics_path": path, "static_configs": targets});

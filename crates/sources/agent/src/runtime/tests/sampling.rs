@@ -23,7 +23,8 @@ async fn server() -> (String, Arc<Mutex<Vec<u8>>>) {
 #[tokio::test(flavor = "multi_thread")]
 async fn one_server_gets_the_traces_that_an_earlier_processor_has_marked() {
     let dir = tempfile::tempdir().unwrap();
-    let ((all_url, all), (few_url, few)) = (server().await, server().await);
+    let (all_url, all) = server().await;
+    let (few_url, few) = server().await;
     let [port] = testkit::free_ports().unwrap();
     let policy = json!({"type": "boolean_attribute", "boolean_attribute": {"key": "keep", "value": true}});
     let config = json!({

@@ -54,14 +54,16 @@ impl Hierarchy {
     /// Lists the cgroups at and below `root`. Cgroups inside a container are not listed, because they count
     /// as part of it.
     pub fn cgroups(&self, root: &str) -> Vec<Cgroup> {
-        let (mut found, mut waiting) = (Vec::new(), vec![(root.to_owned(), false)]);
+        let mut found = Vec::new();
+        let mut waiting = vec![(root.to_owned(), false)];
         while let Some((path, is_in_pod)) = waiting.pop().filter(|_| found.len() < CGROUPS_MAX) {
             let name = path.rsplit('/').next().unwrap_or_default();
             if let Some(id) = container_id(name) {
                 found.push(Cgroup { kind: CgroupKind::Container { id: id.to_owned(), is_in_pod }, path });
                 continue;
             }
-            let (children, uid) = (self.children(&path), pod_uid(name));
+            let children = self.children(&path);
+            let uid = pod_uid(name);
             let below = |child| (format!("{}/{child}", path.trim_end_matches('/')), uid.is_some());
             waiting.extend(children.iter().map(below));
             let containers = children.iter().filter_map(|child| container_id(child).map(str::to_owned));

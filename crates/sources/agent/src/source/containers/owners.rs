@@ -36,8 +36,8 @@ struct Container {
 impl Pod {
     /// Takes the names and ids from an object of the API server.
     pub fn new(object: &Value) -> Self {
-        let (metadata, text) =
-            (&object["metadata"], |value: &Value| value.as_str().unwrap_or_default().to_owned());
+        let metadata = &object["metadata"];
+        let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
         // The API server has only a mirror of a static pod, with another UID.
         let uid = metadata["annotations"].get("kubernetes.io/config.mirror").unwrap_or(&metadata["uid"]);
         let lists = ["containerStatuses", "initContainerStatuses", "ephemeralContainerStatuses"];
@@ -47,7 +47,8 @@ impl Pod {
             let id = status["containerID"].as_str()?.rsplit('/').next()?.to_owned();
             Some(Container { id, name: text(&status["name"]), image: text(&status["image"]) })
         });
-        let (namespace, name) = (text(&metadata["namespace"]), text(&metadata["name"]));
+        let namespace = text(&metadata["namespace"]);
+        let name = text(&metadata["name"]);
         Self { namespace, name, uid: text(uid), containers: containers.collect() }
     }
 }

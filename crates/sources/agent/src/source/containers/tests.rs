@@ -27,7 +27,8 @@ fn sampler(root: &Path) -> ContainerSampler {
         ("proc/diskstats", " 8 0 sda 1\n"),
     ];
     write_files(root, &machine);
-    let (root_path, docker_labels) = (root.to_string_lossy().into_owned(), "com.docker.*".to_owned());
+    let root_path = root.to_string_lossy().into_owned();
+    let docker_labels = "com.docker.*".to_owned();
     ContainerSampler::new(&ContainerMetricsConfig { root_path, docker_labels, ..Default::default() }).unwrap()
 }
 
@@ -80,8 +81,8 @@ fn version_2_with_systemd() {
         UID.replace('-', "_")
     );
     let [container, sandbox] = ['a', 'b'].map(|digit| format!("{pod}/cri-containerd-{}.scope", id(digit)));
-    let (monitor, inner) =
-        (format!("{pod}/crio-conmon-{}.scope", id('a')), format!("{container}/{}", id('c')));
+    let monitor = format!("{pod}/crio-conmon-{}.scope", id('a'));
+    let inner = format!("{container}/{}", id('c'));
     for path in ["/", "/kubepods.slice", "/user.slice", &pod, &sandbox, &monitor, &inner] {
         write_files(
             &folder(path),
@@ -113,7 +114,8 @@ fn version_2_with_systemd() {
     // The path is as a reader in another namespace of cgroups sees it.
     let membership = format!("0::/../../other.slice/cri-containerd-{}.scope\n", id('b'));
     write_files(dir.path(), &[("proc/77/cgroup", &membership), ("proc/77/net/dev", NET_DEV)]);
-    let (mut sampler, pods) = (sampler(dir.path()), [pod_with(&Value::Null)]);
+    let mut sampler = sampler(dir.path());
+    let pods = [pod_with(&Value::Null)];
     let first = sampler.sample(Some(&pods), 4.0);
     assert_eq!(group(&first, &pod).samples.value("container_network_transmit_bytes_total", &[]), None);
     let round = sampler.sample(Some(&pods), 5.0);
@@ -144,8 +146,10 @@ fn version_2_with_systemd() {
 #[test]
 fn version_1_with_a_static_pod_and_docker() {
     let dir = tempfile::tempdir().unwrap();
-    let (hash, cgroups) = ("f".repeat(32), dir.path().join("sys/fs/cgroup"));
-    let (pod, docker) = (format!("/kubepods/pod{hash}"), format!("/docker/{}", id('d')));
+    let hash = "f".repeat(32);
+    let cgroups = dir.path().join("sys/fs/cgroup");
+    let pod = format!("/kubepods/pod{hash}");
+    let docker = format!("/docker/{}", id('d'));
     let container = format!("{pod}/{}", id('a'));
     for path in ["", &pod, &docker] {
         write_files(&cgroups.join(format!("cpuacct{path}")), &[("cpuacct.usage", "1")]);

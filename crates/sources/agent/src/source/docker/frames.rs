@@ -162,7 +162,8 @@ mod tests {
     }
 
     fn decode(has_terminal: bool, bytes: &[u8], step: usize) -> Result<Vec<String>> {
-        let (mut decoder, mut lines) = (Decoder::new(has_terminal), Vec::new());
+        let mut decoder = Decoder::new(has_terminal);
+        let mut lines = Vec::new();
         let mut sink = |stream, ts_ns, text| lines.push(format!("{stream} {ts_ns} {text}"));
         bytes.chunks(step).try_for_each(|chunk| decoder.push(chunk, &mut sink))?;
         decoder.finish(&mut sink);

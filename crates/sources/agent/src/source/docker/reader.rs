@@ -83,7 +83,8 @@ impl Reader {
     pub async fn run(mut self, mut stop: Stop) -> (String, Cursor) {
         self.job.note_start(self.name());
         self.job.note_time_format(self.name(), &crate::stage::decisions::RUNTIME_TIME);
-        let (mut completed, mut last_error) = (None, None);
+        let mut completed = None;
+        let mut last_error = None;
         loop {
             // A container that has left the targets gets one more attempt, for the lines that it wrote before it stopped.
             let is_target = self.follow_target();
@@ -147,9 +148,10 @@ impl Reader {
 
     /// Sends the new lines of a response. Returns whether the response was read to its end.
     async fn copy(&mut self, mut answer: Response, state: &ContainerState, stop: &mut Stop) -> Result<bool> {
-        let (mut decoder, mut resumptions) =
-            (Decoder::new(state.has_terminal), self.cursor.0.map(Resumption::new));
-        let (mut new, mut is_running) = (Vec::new(), state.is_running);
+        let mut decoder = Decoder::new(state.has_terminal);
+        let mut resumptions = self.cursor.0.map(Resumption::new);
+        let mut new = Vec::new();
+        let mut is_running = state.is_running;
         loop {
             let chunk = tokio::select! {
                 chunk = tokio::time::timeout(SILENCE_MAX, answer.chunk()) => chunk,
@@ -170,7 +172,8 @@ impl Reader {
             // After a timeout, the caller requests the log again.
             let Ok(chunk) = chunk else { return Ok(false) };
             let chunk = chunk.map_err(|error| Error::unavailable(network::reason(error)))?;
-            let (mut entries, mut left_out_lines) = (Vec::new(), 0);
+            let mut entries = Vec::new();
+            let mut left_out_lines = 0;
             let mut sink = |stream: usize, ts_ns, text| {
                 resumptions[stream].take(Line { ts_ns, text }, &mut new);
                 for Line { ts_ns, text } in new.drain(..) {

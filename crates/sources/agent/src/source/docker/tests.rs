@@ -81,8 +81,8 @@ async fn each_line_is_read_once_across_restarts_of_the_agent_and_the_container()
     let directory = tempfile::tempdir().unwrap();
     let lines = vec![(2, 10), (1, 100), (1, 100), (1, 100)];
     let daemon = Arc::new(Mutex::new(StandIn { lines, ..StandIn::default() }));
-    let (listener, shared) =
-        (tokio::net::UnixListener::bind(directory.path().join("socket")).unwrap(), daemon.clone());
+    let listener = tokio::net::UnixListener::bind(directory.path().join("socket")).unwrap();
+    let shared = daemon.clone();
     let router =
         axum::Router::new().fallback(move |uri: Uri| std::future::ready((JSON, shared.lock().answer(&uri))));
     base::task::spawn_job("daemon", axum::serve(listener, router).into_future());
@@ -112,7 +112,8 @@ async fn each_line_is_read_once_across_restarts_of_the_agent_and_the_container()
 async fn the_log_of_a_removed_container_is_read_to_its_end() {
     let directory = tempfile::tempdir().unwrap();
     let daemon = Arc::new(Mutex::new(StandIn { lines: vec![(1, 100)], ..StandIn::default() }));
-    let (shared, removal) = (daemon.clone(), Arc::new(tokio::sync::Notify::new()));
+    let shared = daemon.clone();
+    let removal = Arc::new(tokio::sync::Notify::new());
     let answer = move |uri: Uri| {
         let (status, bytes) = shared.lock().answer(&uri);
         if shared.lock().is_stopped && uri.path().starts_with("/containers/c1/") {
@@ -122,7 +123,8 @@ async fn the_log_of_a_removed_container_is_read_to_its_end() {
         if uri.path() != "/containers/c1/logs" {
             return (status, Body::from(bytes));
         }
-        let (first, removal) = (stream::iter([bytes.clone()]), removal.clone());
+        let first = stream::iter([bytes.clone()]);
+        let removal = removal.clone();
         let last = stream::once(async move {
             removal.notified().await;
             bytes
@@ -160,7 +162,8 @@ async fn the_cursor_of_alloy_is_taken_over() {
 #[tokio::test(flavor = "multi_thread")]
 async fn docker_sd_configs_reads_other_log_drivers_from_the_daemon() {
     let directory = tempfile::tempdir().unwrap();
-    let (folders, socket) = (directory.path().join("containers"), directory.path().join("socket"));
+    let folders = directory.path().join("containers");
+    let socket = directory.path().join("socket");
     for (id, driver) in [("c1", "journald"), ("c2", "json-file"), ("c3", "none")] {
         let container = json!({"ID": id, "Name": format!("/{driver}"), "State": {"Running": true}});
         std::fs::create_dir_all(folders.join(id)).unwrap();
@@ -176,7 +179,8 @@ async fn docker_sd_configs_reads_other_log_drivers_from_the_daemon() {
     assert_eq!(Vec::from_iter(targets.find_in_daemon()), [("c1".to_owned(), [labels.clone(), labels])]);
 
     let daemon = Arc::new(Mutex::new(StandIn::default()));
-    let (listener, shared) = (tokio::net::UnixListener::bind(socket).unwrap(), daemon.clone());
+    let listener = tokio::net::UnixListener::bind(socket).unwrap();
+    let shared = daemon.clone();
     let router =
         axum::Router::new().fallback(move |uri: Uri| std::future::ready((JSON, shared.lock().answer(&uri))));
     base::task::spawn_job("daemon", axum::serve(listener, router).into_future());

@@ -29,7 +29,8 @@ impl FileFollower {
         text: &[u8],
         is_final: bool,
     ) -> bool {
-        let (now_ns, start) = (self.job.clock.now_ns(), file.reader.offset());
+        let now_ns = self.job.clock.now_ns();
+        let start = file.reader.offset();
         let batch = match self.targets.filelog() {
             Some(_) => self.process_records(labels, file, text, is_final, now_ns),
             None => self.process_lines(labels, file, text, is_final, now_ns),
@@ -109,9 +110,10 @@ impl FileFollower {
             file.records.get_or_insert_with(|| FileRecords::new(filelog, &file.path, &file.reader, now_ns));
         let start = file.reader.offset();
         let records = state.take(filelog, &mut file.reader, text, is_final, now_ns)?;
-        let (lines, bytes) = (records.len() as u64, file.reader.offset() - start);
-        let (mut pipeline, labels) =
-            (self.job.stages_for(&file.path.to_string_lossy()), labels.of("").cloned().unwrap_or_default());
+        let lines = records.len() as u64;
+        let bytes = file.reader.offset() - start;
+        let mut pipeline = self.job.stages_for(&file.path.to_string_lossy());
+        let labels = labels.of("").cloned().unwrap_or_default();
         let mut entries = Vec::with_capacity(records.len());
         for (offset, record) in records {
             self.last_ns = now_ns.max(self.last_ns.saturating_add(1));

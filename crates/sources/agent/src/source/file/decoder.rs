@@ -98,7 +98,9 @@ struct CriLine<'l> {
 impl<'l> CriLine<'l> {
     fn parse(line: &'l [u8]) -> Option<Self> {
         let mut fields = line.splitn(4, |byte| *byte == b' ');
-        let (name, flags, content) = (fields.nth(1)?, fields.next()?, fields.next()?);
+        let name = fields.nth(1)?;
+        let flags = fields.next()?;
+        let content = fields.next()?;
         let stream = STREAMS.iter().position(|stream| *stream == name)?;
         let is_part = flags == b"P" || flags.starts_with(b"P:");
         Some(Self { prefix: &line[..line.len() - content.len()], stream, is_part, content })
@@ -116,7 +118,8 @@ pub fn incomplete_end_bytes(text: &[u8]) -> usize {
 /// Whether `line` has more valid multi-byte characters than invalid sequences, which is rare in other
 /// encodings.
 fn is_mostly_utf8(line: &[u8]) -> bool {
-    let (mut valid, mut invalid) = (0, 0);
+    let mut valid = 0;
+    let mut invalid = 0;
     for chunk in line.utf8_chunks() {
         valid += chunk.valid().chars().filter(|character| !character.is_ascii()).count();
         invalid += usize::from(!chunk.invalid().is_empty());

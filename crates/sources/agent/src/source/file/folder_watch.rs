@@ -96,7 +96,8 @@ impl FolderWatch {
         logs: impl Iterator<Item = &'l Path>,
     ) -> News {
         let old = std::mem::replace(&mut self.folders, wanted_folders(searched, logs));
-        let (mut news, now) = (News::default(), Instant::now());
+        let mut news = News::default();
+        let now = Instant::now();
         for (path, folder) in &mut self.folders {
             let known = old.get(path);
             folder.time = known.and_then(|known| known.time);
@@ -136,7 +137,8 @@ impl FolderWatch {
     /// Takes the notifications since the last call.
     pub fn take_news(&mut self) -> News {
         let changes = self.subscription.take_changes();
-        let (mut news, mut has_new_states) = (News::default(), false);
+        let mut news = News::default();
+        let mut has_new_states = false;
         for (path, change) in changes.by_path {
             if let Some(itself) = self.folders.get_mut(&path) {
                 (itself.is_explained, news.has_new_names) = (true, true);

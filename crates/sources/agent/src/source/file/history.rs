@@ -239,7 +239,8 @@ impl FileFollower {
     /// Stores the time at which each pattern was added to the job. `since_ns` is not enough, because an edit
     /// of labels or of other patterns resets it.
     pub(super) async fn note_patterns(&mut self) {
-        let (mut stored, mut positions) = (self.job.positions(PATTERN_KIND), Vec::new());
+        let mut stored = self.job.positions(PATTERN_KIND);
+        let mut positions = Vec::new();
         for pattern in self.targets.static_patterns() {
             let since = stored.entry(pattern.to_owned()).or_insert_with(|| self.since_ns.to_string());
             positions.push((self.job.key(PATTERN_KIND, pattern), since.clone()));

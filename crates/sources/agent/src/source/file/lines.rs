@@ -133,10 +133,13 @@ impl FileLines {
         if reader.is_closed() {
             return None;
         }
-        let (offset, has_more, line_break) = (reader.offset(), reader.has_more(text), line_break(reader));
+        let offset = reader.offset();
+        let has_more = reader.has_more(text);
+        let line_break = line_break(reader);
         self.note_end(offset + text.len() as u64);
         let bytes_max = HELD_BYTES_MAX.min(self.rules.bytes_max * line_break.len());
-        let (mut taken, mut start) = (TakenLines::default(), 0);
+        let mut taken = TakenLines::default();
+        let mut start = 0;
         // The unterminated line from the previous call is no longer in the file, so send the saved copy.
         if !text.starts_with(&self.waiting) {
             taken.lines.push((offset, reader.decode(&self.waiting, offset == 0, &self.waiting)));

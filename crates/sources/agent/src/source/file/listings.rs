@@ -109,7 +109,8 @@ impl Listings {
         let Ok(modified_ns) = fs::metadata(folder).and_then(|folder| folder.modified()).map(unix_ns) else {
             return Rc::default();
         };
-        let (mut folders, now) = (self.0.borrow_mut(), Instant::now());
+        let mut folders = self.0.borrow_mut();
+        let now = Instant::now();
         let own_log = |other: &Path| Vec::from_iter(is_rotated_path(path, other).then(|| path.to_owned()));
         let read = || Rc::new(Listing::read(folder, own_log));
         let read_all = || Rc::new(Listing::read(folder, logs_before));
@@ -135,7 +136,8 @@ mod tests {
 
     #[test]
     fn a_shared_listing_misses_no_change() {
-        let (folder, listings) = (tempfile::tempdir().unwrap(), Listings::default());
+        let folder = tempfile::tempdir().unwrap();
+        let listings = Listings::default();
         let log = folder.path().join("a.log");
         for count in 1..4 * SHARED_ENTRIES_MIN {
             fs::write(folder.path().join(format!("a.log.{count}")), "").unwrap();

@@ -120,7 +120,8 @@ impl FileFollower {
         if self.is_open(id) || self.log_before(path).is_some() {
             return false;
         }
-        let (names, file) = (logs_before(path), File::open(path));
+        let names = logs_before(path);
+        let file = File::open(path);
         let mut namesakes =
             self.logs.keys().filter(|log| names.iter().any(|name| name.file_name() == log.file_name()));
         !namesakes.any(|log| file.as_ref().is_ok_and(|file| is_start_of(file, log)))

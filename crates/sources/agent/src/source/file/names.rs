@@ -116,7 +116,8 @@ fn unpacked(name: &str) -> &str {
 /// The scheme is the path with the digits and any archive extension removed from the file name, so files that
 /// were rotated in the same way share it: `worker-1.log` and `worker-2.log.gz` both give `worker-.log`.
 pub fn doubtful_scheme(path: &Path, other: &Path) -> Option<PathBuf> {
-    let (name, other_name) = (path.file_name()?.to_string_lossy(), other.file_name()?.to_string_lossy());
+    let name = path.file_name()?.to_string_lossy();
+    let other_name = other.file_name()?.to_string_lossy();
     let mark = mark_of(&name, &other_name)?;
     let is_address = mark.parse::<Ipv4Addr>().is_ok();
     let is_clear =

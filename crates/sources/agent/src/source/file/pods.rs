@@ -79,7 +79,8 @@ impl Pods {
         let namespaces = &self.config.namespaces.names;
         // With these settings, only the API server can tell which pods are wanted.
         let is_restricted = self.config.namespaces.own_namespace || !self.config.selectors.is_empty();
-        let (mut found, mut waits_for_labels) = (Vec::new(), false);
+        let mut found = Vec::new();
+        let mut waits_for_labels = false;
         for folder in self.directory.entries() {
             let name = folder.file_name().to_string_lossy().into_owned();
             let mut parts = name.splitn(3, '_');
@@ -119,7 +120,9 @@ impl Pods {
         let folder = file.parent()?;
         let container = folder.file_name()?.to_str()?;
         let mut parts = folder.parent()?.file_name()?.to_str()?.splitn(3, '_');
-        let (namespace, pod, uid) = (parts.next()?, parts.next()?, parts.next()?);
+        let namespace = parts.next()?;
+        let pod = parts.next()?;
+        let uid = parts.next()?;
         let known = self.known_labels();
         let namesakes = known.get(&(namespace.to_owned(), pod.to_owned()))?;
         let own = closest(namesakes.iter().filter(|labels| has_uid(labels, uid)), container)?;

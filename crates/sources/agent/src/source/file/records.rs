@@ -37,13 +37,15 @@ pub fn read_records(
     now_ns: i64,
     visit: &mut dyn FnMut(Box<LogRecord>),
 ) -> io::Result<()> {
-    let (file, encoding) = (File::open(path)?, filelog.splitter.encoding);
+    let file = File::open(path)?;
+    let encoding = filelog.splitter.encoding;
     let mut reader = if is_packed(path) {
         FileReader::compressed(path, file, 0, encoding)?
     } else {
         FileReader::plain(file, 0, encoding)?
     };
-    let (mut state, mut buffer) = (FileRecords::new(filelog, path, &reader, now_ns), ReadBuffer::default());
+    let mut state = FileRecords::new(filelog, path, &reader, now_ns);
+    let mut buffer = ReadBuffer::default();
     while let Chunk::Text(text) = reader.read(&mut buffer)? {
         let is_final = !reader.has_more(&text);
         let Some(records) = state.take(filelog, &mut reader, &text, is_final, now_ns) else { break };
@@ -99,7 +101,8 @@ impl FileRecords {
         is_final: bool,
         now_ns: i64,
     ) -> Option<Vec<(u64, Box<LogRecord>)>> {
-        let (offset, has_more) = (reader.offset(), reader.has_more(text));
+        let offset = reader.offset();
+        let has_more = reader.has_more(text);
         if self.end.0 != offset + text.len() as u64 {
             self.end = (offset + text.len() as u64, Instant::now());
         }

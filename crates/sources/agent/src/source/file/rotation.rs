@@ -201,9 +201,11 @@ impl LogState<'_> {
         // A mark is an entry of `Horizon::skipped`. A new file can have the same short text as an old one, so
         // each mark is used only once, and the oldest files are matched first.
         siblings.sort_by_key(|sibling| sibling.modified);
-        let (mut marks, mut horizon) = (self.horizon.skipped.clone(), Horizon::default());
+        let mut marks = self.horizon.skipped.clone();
+        let mut horizon = Horizon::default();
         for sibling in siblings {
-            let (is_old, read_ns) = (self.is_old(sibling), unix_ns(sibling.modified));
+            let is_old = self.is_old(sibling);
+            let read_ns = unix_ns(sibling.modified);
             let unchanged = marks.iter().position(|mark| is_old && mark.read_ns == read_ns);
             let mark = unchanged
                 .or_else(|| marks.iter().position(|mark| sibling.has_mark(mark)))
@@ -383,7 +385,9 @@ impl Sibling {
     fn open(path: PathBuf) -> Option<Self> {
         let file = File::open(&path).ok()?;
         let metadata = file.metadata().ok().filter(Metadata::is_file)?;
-        let (id, length, modified) = (FileId::of(&metadata), metadata.len(), metadata.modified().ok()?);
+        let id = FileId::of(&metadata);
+        let length = metadata.len();
+        let modified = metadata.modified().ok()?;
         Some(Self { path, file, id, length, modified, written: modified, read: None, head: OnceCell::new() })
     }
 
@@ -456,8 +460,8 @@ impl Sibling {
             return FilePosition::in_file(Path::new(""), &self.file, self.length).ok();
         }
         let text = self.start(MARK_BYTES);
-        let (head, tail) =
-            (&text[..text.len().min(HEAD_BYTES)], &text[text.len().saturating_sub(TAIL_BYTES)..]);
+        let head = &text[..text.len().min(HEAD_BYTES)];
+        let tail = &text[text.len().saturating_sub(TAIL_BYTES)..];
         Some(FilePosition::new(Path::new(""), text.len() as u64, head, tail, 0))
     }
 
@@ -569,8 +573,10 @@ mod tests {
     #[test]
     fn a_position_moves_although_another_log_has_its_inode() {
         let dir = tempfile::tempdir().unwrap();
-        let (path, reused) = (dir.path().join("a.log"), FileId { device: 0, inode: 0 });
-        let (file, position) = (File::create(&path).unwrap(), FilePosition::new(&path, 2, b"1\n", b"1\n", 0));
+        let path = dir.path().join("a.log");
+        let reused = FileId { device: 0, inode: 0 };
+        let file = File::create(&path).unwrap();
+        let position = FilePosition::new(&path, 2, b"1\n", b"1\n", 0);
         fs::write(dir.path().join("a.log.1.zst"), zstd::encode_all(&b"1\n2\n"[..], 1).unwrap()).unwrap();
         let other = FileReader::plain(tempfile::tempfile().unwrap(), 0, None).unwrap();
         let state = LogState {
@@ -597,7 +603,8 @@ mod tests {
         let file = File::open(&path).unwrap();
         let current = Some((FileId::of(&file.metadata().unwrap()), &file));
         let unread = || {
-            let (open, known) = (Vec::new(), Vec::new());
+            let open = Vec::new();
+            let known = Vec::new();
             let state = LogState {
                 path: &path,
                 current,

@@ -132,7 +132,8 @@ impl Schedule {
 
     /// Computes the schedule of the log at `path` after it was read.
     fn next_turn(&self, path: &Path, log: &Log, has_read: bool) -> Turn {
-        let (FileTimes { poll_min, poll_max, search }, now) = (self.times, Instant::now());
+        let FileTimes { poll_min, poll_max, search } = self.times;
+        let now = Instant::now();
         // If a periodic check found lines, no notification announced them, so the log must be polled.
         let is_silent = log.turn.is_silent || (log.turn.is_check && has_read);
         let is_near_end = |file: &OpenFile| file.lag_bytes.is_some_and(|bytes| bytes < BACKLOG_BYTES);
@@ -209,7 +210,8 @@ impl FileFollower {
     /// Waits for a notification or the next deadline, but at least for `poll_min`, so that lines accumulate
     /// into batches.
     async fn wait(&self, stop: &mut Stop) {
-        let (schedule, now) = (&self.schedule, Instant::now());
+        let schedule = &self.schedule;
+        let now = Instant::now();
         let others = [
             self.next_search(),
             self.holds_lines().then_some(now),

@@ -57,7 +57,8 @@ impl FileFollower {
                 log.labels = labels.clone();
             }
         }
-        let (job, targets) = (&self.job, &self.targets);
+        let job = &self.job;
+        let targets = &self.targets;
         self.logs.retain(|path, log| {
             if found.contains_key(path) {
                 return true;

@@ -77,7 +77,8 @@ impl FileFollower {
         let Some(text) = logfile::open_compressed(path, File::open(path)?).map_err(io::Error::other)? else {
             return Ok(0);
         };
-        let (mut text, mut offset) = (BufReader::new(text), 0);
+        let mut text = BufReader::new(text);
+        let mut offset = 0;
         for _ in 0..old.value {
             match text.skip_until(b'\n')? {
                 0 => break,
@@ -175,7 +176,9 @@ fn offset_of_second(path: &Path, seconds: i64) -> io::Result<u64> {
     struct DockerLine {
         time: String,
     }
-    let (mut file, mut line, mut offset) = (BufReader::new(File::open(path)?), Vec::new(), 0);
+    let mut file = BufReader::new(File::open(path)?);
+    let mut line = Vec::new();
+    let mut offset = 0;
     loop {
         line.clear();
         file.by_ref().take(DOCKER_LINE_BYTES_MAX).read_until(b'\n', &mut line)?;

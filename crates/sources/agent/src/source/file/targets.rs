@@ -89,7 +89,8 @@ impl Targets {
     /// # Errors
     /// `base::ErrorKind::Invalid` for an invalid relabelling rule, pattern or encoding, or a target without a path.
     pub fn new(config: &LogSourceConfig) -> Result<Self> {
-        let (job_name, mut exclude) = (config.job_name.clone(), Vec::new());
+        let job_name = config.job_name.clone();
+        let mut exclude = Vec::new();
         let filelog = if let Some(Input::Files(filelog)) = Input::of(config)? { Some(filelog) } else { None };
         let config = filelog.as_ref().map_or(config, |filelog| &filelog.job);
         for pattern in filelog.iter().flat_map(|filelog| &filelog.exclude) {
@@ -279,7 +280,8 @@ impl Targets {
         // Containers often have no log file, so jobs with containers report no unmatched patterns.
         let expects_files = self.pods.is_empty() && self.containers.is_empty();
         for (stream, mut labels) in self.groups().into_iter().flat_map(streams_of) {
-            let (are_pending, display_name) = (labels.get(LABELS_PENDING).is_some(), display_name(&labels));
+            let are_pending = labels.get(LABELS_PENDING).is_some();
+            let display_name = display_name(&labels);
             if !Relabeling::apply_to(&self.relabelings, &mut labels) {
                 continue;
             }
@@ -578,7 +580,8 @@ fn patterns(key: &str, text: &str) -> Result<Vec<glob::Pattern>> {
 /// Expands braces: `/a/{b,c}/*.log` gives `/a/b/*.log` and `/a/c/*.log`. Returns an empty list if the pattern
 /// exceeds the limits.
 pub(super) fn alternatives(pattern: &str) -> Vec<String> {
-    let (mut pending, mut found) = (vec![pattern.to_owned()], Vec::new());
+    let mut pending = vec![pattern.to_owned()];
+    let mut found = Vec::new();
     while let Some(pattern) = pending.pop() {
         if found.len() == FILES_MAX || pattern.matches('{').count() > BRACES_MAX {
             return Vec::new();
@@ -596,7 +599,9 @@ pub(super) fn alternatives(pattern: &str) -> Vec<String> {
 /// Splits the text after an opening brace into its choices and the text after the closing brace. Choices may
 /// contain braces: `a,{b,c}}.log` gives the choices `a` and `{b,c}`, and the rest `.log`.
 fn split_choices(text: &str) -> Option<(Vec<&str>, &str)> {
-    let (mut choices, mut start, mut depth) = (Vec::new(), 0, 0_usize);
+    let mut choices = Vec::new();
+    let mut start = 0;
+    let mut depth = 0_usize;
     for (at, letter) in text.char_indices() {
         match letter {
             '{' => depth += 1,

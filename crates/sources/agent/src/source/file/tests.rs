@@ -46,7 +46,8 @@ impl Logs {
         let dir = tempfile::tempdir().unwrap();
         std::fs::create_dir(dir.path().join("logs")).unwrap();
         let context = JobContext::for_test(&dir.path().join("outbox"));
-        let (outbox, reader) = (context.outbox.clone(), context.outbox.reader("test"));
+        let outbox = context.outbox.clone();
+        let reader = context.outbox.reader("test");
         Self {
             dir,
             outbox,
@@ -469,7 +470,8 @@ fn a_mark_counts_in_a_file_that_was_opened_empty() {
 fn decoded(lines: &[&[u8]], encoding: Option<Encoding>) -> Vec<String> {
     let mut file = tempfile::tempfile().unwrap();
     let mut reader = FileReader::plain(file.try_clone().unwrap(), 0, encoding).unwrap();
-    let (mut buffer, mut found) = (ReadBuffer::default(), Vec::new());
+    let mut buffer = ReadBuffer::default();
+    let mut found = Vec::new();
     let mut state = FileLines::new(LineRules::new(0), &reader);
     for line in lines {
         file.write_all(line).unwrap();
@@ -592,7 +594,8 @@ async fn rules_see_the_labels_of_deleted_pods_whose_files_are_removed() {
         std::future::ready(text)
     });
     tokio::spawn(async { axum::serve(listener, app).await });
-    let (mut logs, mut events) = (Logs::new(), Vec::new());
+    let mut logs = Logs::new();
+    let mut events = Vec::new();
     for name in ["public", "secret"] {
         std::fs::create_dir_all(logs.path(&format!("pods/shop_{name}_u1/app"))).unwrap();
         logs.append(&format!("pods/shop_{name}_u1/app/0.log"), format!("{name}\n"));

@@ -95,7 +95,8 @@ fn log_of(file: &Path, is_log: impl Fn(&Path) -> bool) -> Option<PathBuf> {
 /// Returns pairs of a log path that matches `pattern`, and an existing file that is clearly named like its
 /// rotation.
 fn rotations_of(pattern: &str) -> Vec<(PathBuf, PathBuf)> {
-    let (is_folder, paths) = (Path::new(pattern).is_dir(), PathPattern::new(pattern));
+    let is_folder = Path::new(pattern).is_dir();
+    let paths = PathPattern::new(pattern);
     let is_log = |path: &Path| paths.matches(path) && !(is_folder && has_rotated_ending(path));
     let with_log = |file: PathBuf| {
         let log = log_of(&file, is_log)?;

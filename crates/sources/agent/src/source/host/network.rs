@@ -108,7 +108,8 @@ pub fn bonds(samples: &mut Samples, host: &Host) {
 }
 
 pub fn neighbours(samples: &mut Samples, host: &Host) {
-    let (text, mut counts) = (host.paths.network_text("arp"), BTreeMap::<&str, f64>::new());
+    let text = host.paths.network_text("arp");
+    let mut counts = BTreeMap::<&str, f64>::new();
     for device in text.lines().skip(1).filter_map(|line| line.split_whitespace().nth(5)) {
         *counts.entry(device).or_default() += 1.0;
     }
@@ -151,7 +152,8 @@ pub fn sockets(samples: &mut Samples, host: &Host) {
     for (protocol, rest) in text.lines().filter_map(|line| line.split_once(": ")) {
         let words: Vec<&str> = rest.split_whitespace().collect();
         for [key, count] in words.as_chunks::<2>().0 {
-            let (name, value) = (format!("node_sockstat_{protocol}_{key}"), count.parse().ok());
+            let name = format!("node_sockstat_{protocol}_{key}");
+            let value = count.parse().ok();
             samples.add_some(&name, &[], value);
             if *key == "mem" {
                 let bytes = value.map(|pages| pages * rustix::param::page_size() as f64);
@@ -210,7 +212,8 @@ pub fn tracked_connections(samples: &mut Samples, host: &Host) {
 fn socket_rows(text: &str) -> impl Iterator<Item = (usize, f64, f64)> + '_ {
     text.lines().skip(1).filter_map(|line| {
         let mut words = line.split_whitespace().skip(3);
-        let (state, (sending, received)) = (words.next()?, words.next()?.split_once(':')?);
+        let state = words.next()?;
+        let (sending, received) = words.next()?.split_once(':')?;
         Some((hexadecimal(state)? as usize, hexadecimal(sending)?, hexadecimal(received)?))
     })
 }

@@ -112,7 +112,8 @@ pub fn hung_tasks(samples: &mut Samples, host: &Host) {
 }
 
 pub fn processes(samples: &mut Samples, host: &Host) {
-    let (mut states, mut threads) = (BTreeMap::<String, f64>::new(), 0.0);
+    let mut states = BTreeMap::<String, f64>::new();
+    let mut threads = 0.0;
     for (_, folder) in numbered(&host.paths.proc, "") {
         let stat = text(folder.join("stat"));
         // The split is at the last `) `, because the program name before it may contain any character.
@@ -142,7 +143,8 @@ pub fn interrupts(samples: &mut Samples, host: &Host) {
         // A numbered interrupt has one word for its controller, followed by its devices. A named one, such as
         // `NMI`, has only a description.
         let info_words = if kind.parse::<u32>().is_ok() { 1 } else { description.len() };
-        let (info, devices) = (description[..info_words].join(" "), description[info_words..].join(" "));
+        let info = description[..info_words].join(" ");
+        let devices = description[info_words..].join(" ");
         for (cpu, count) in cpus.iter().zip(numbers(rest)) {
             let labels = [("cpu", *cpu), ("type", kind), ("info", &info), ("devices", &devices)];
             samples.add("node_interrupts_total", &labels, count);

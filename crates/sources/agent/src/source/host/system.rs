@@ -11,10 +11,13 @@ const RELEASE_KEYS: &str = "build_id id id_like image_id image_version name pret
 pub fn kernel(samples: &mut Samples, host: &Host) {
     let uname = rustix::system::uname();
     let text = |text: &std::ffi::CStr| text.to_string_lossy().into_owned();
-    let (system, release, version) = (text(uname.sysname()), text(uname.release()), text(uname.version()));
+    let system = text(uname.sysname());
+    let release = text(uname.release());
+    let version = text(uname.version());
     // A container has its own host name, so that of `uname` would be wrong there.
     let name = if host.paths.is_mounted() { hostname() } else { text(uname.nodename()) };
-    let (machine, domain) = (text(uname.machine()), host.paths.proc_text("sys/kernel/domainname"));
+    let machine = text(uname.machine());
+    let domain = host.paths.proc_text("sys/kernel/domainname");
     let labels = [
         ("sysname", system.as_str()),
         ("release", &release),

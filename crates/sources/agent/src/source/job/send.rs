@@ -120,14 +120,16 @@ impl Job {
 
     /// Sends the lines that stages release.
     pub(in crate::source) async fn flush(&self, which: Flush) {
-        let (mut held, mut delivery) = (self.held.lock().await, Delivery::default());
+        let mut held = self.held.lock().await;
+        let mut delivery = Delivery::default();
         held.flush(&mut self.pipeline.lock(), which, &mut delivery);
         self.deliver_unless_empty(delivery).await;
     }
 
     /// Sends all held lines, and holds none from now on.
     pub(in crate::source) async fn close(&self) {
-        let (mut held, mut delivery) = (self.held.lock().await, Delivery::default());
+        let mut held = self.held.lock().await;
+        let mut delivery = Delivery::default();
         self.is_closed.store(true, Ordering::Relaxed);
         held.flush(&mut self.pipeline.lock(), Flush::All, &mut delivery);
         self.deliver_unless_empty(delivery).await;

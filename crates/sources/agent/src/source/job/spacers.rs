@@ -48,7 +48,8 @@ mod tests {
     #[test]
     fn a_source_that_ends_leaves_no_spacer_on_any_route() {
         let mut spacers = Spacers::default();
-        let (ended, running) = (1, 2);
+        let ended = 1;
+        let running = 2;
         for source in [ended, running] {
             spacers.get_or_create(source, RouteKey::AllServers);
             spacers.get_or_create(source, RouteKey::Address(8));

@@ -85,8 +85,8 @@ impl Schedule {
         let has = |bits: u64, value: i8| (bits >> value) & 1 == 1;
         // As in cron, if both the day of the month and the weekday are restricted, either one may match.
         let is_due = |date: &civil::Date| {
-            let (day, weekday) =
-                (has(days, date.day()), has(weekdays, date.weekday().to_sunday_zero_offset()));
+            let day = has(days, date.day());
+            let weekday = has(weekdays, date.weekday().to_sunday_zero_offset());
             has(months, date.month())
                 && if (days | weekdays) & ANY == 0 { day || weekday } else { day && weekday }
         };

@@ -107,7 +107,8 @@ pub fn map_point<'v>(prefix: &str, map: impl Iterator<Item = (&'v String, &'v Va
 }
 
 fn snake_case(name: &str) -> String {
-    let (mut snake, mut follows_small) = (String::new(), false);
+    let mut snake = String::new();
+    let mut follows_small = false;
     for letter in sanitized(name).chars() {
         if follows_small && letter.is_ascii_uppercase() {
             snake.push('_');

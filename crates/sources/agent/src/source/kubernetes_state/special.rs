@@ -32,7 +32,8 @@ pub fn owners(_: &Value, object: &Value) -> Vec<Point> {
     }
     let point = |owner: &Value| {
         let is_controller = if owner["controller"] == true { "true" } else { "false" };
-        let (kind, name) = (text(&owner["kind"]), text(&owner["name"]));
+        let kind = text(&owner["kind"]);
+        let name = text(&owner["name"]);
         Point::new(
             &[("owner_kind", &kind), ("owner_name", &name), ("owner_is_controller", is_controller)],
             1.0,
@@ -58,7 +59,8 @@ pub fn container_spec(status: &Value, pod: &Value) -> Vec<Point> {
 
 pub fn init_container_spec(status: &Value, pod: &Value) -> Vec<Point> {
     let Some(spec) = specification(status, pod, "spec.initContainers") else { return Vec::new() };
-    let (image, policy) = (text(&spec["image"]), text(&spec["restartPolicy"]));
+    let image = text(&spec["image"]);
+    let policy = text(&spec["restartPolicy"]);
     vec![Point::new(&[("image_spec", &image), ("restart_policy", &policy)], 1.0)]
 }
 
@@ -130,8 +132,8 @@ pub fn job_failures(_: &Value, job: &Value) -> Vec<Point> {
 pub fn scaling_metric(metric: &Value, _: &Value) -> Vec<Point> {
     let Some((_, source)) = entries(metric).find(|(_, source)| source.is_object()) else { return Vec::new() };
     let name = text(source.get("name").unwrap_or(&source["metric"]["name"]));
-    let (values, container) =
-        (source.get("target").unwrap_or(&source["current"]), text(&source["container"]));
+    let values = source.get("target").unwrap_or(&source["current"]);
+    let container = text(&source["container"]);
     let types = [("value", "value"), ("average", "averageValue"), ("utilization", "averageUtilization")];
     let points = types.iter().filter_map(|(kind, key)| {
         let labels = [("metric_name", &*name), ("metric_target_type", *kind), ("container", &*container)];

@@ -60,7 +60,8 @@ fn objects_have_the_series_of_kube_state_metrics() {
 #[test]
 fn rare_objects_have_the_series_of_kube_state_metrics() {
     let list = include_str!("../../../../../../deploy/tests/kubernetes/rare_objects.yaml");
-    let (list, config) = (config::yaml::from_str::<Value>(list).unwrap(), config(json!({})));
+    let list = config::yaml::from_str::<Value>(list).unwrap();
+    let config = config(json!({}));
     let all: Vec<_> =
         list["items"].as_array().unwrap().iter().map(|object| series_of(object, &config)).collect();
     let lines = lines(&[], &all);

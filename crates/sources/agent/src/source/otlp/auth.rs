@@ -65,7 +65,8 @@ fn read(config: &ReceiverAuthConfig) -> Result<BTreeSet<Vec<u8>>> {
         _ => base::text_file::read(Path::new(path))
             .map_err(|error| Error::invalid(format!("auth: cannot read {path}: {error}"))),
     };
-    let (tokens, users) = (file(&config.tokens_file)?, file(&config.htpasswd_file)?);
+    let tokens = file(&config.tokens_file)?;
+    let users = file(&config.htpasswd_file)?;
     let tokens = entries(&tokens).filter_map(|line| line.split_whitespace().next());
     let tokens =
         tokens.chain(config.tokens.iter().map(config::Secret::reveal)).filter(|token| !token.is_empty());

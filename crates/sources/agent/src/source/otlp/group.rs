@@ -90,7 +90,8 @@ impl AgentGroup {
     /// # Errors
     /// [`WireError`] for a body that is not protobuf.
     pub async fn distribute(&self, request: SignalRequest) -> Result<Vec<SignalRequest>, WireError> {
-        let (mut own, mut open) = (Vec::new(), vec![request]);
+        let mut own = Vec::new();
+        let mut open = vec![request];
         // Several timeouts outlast `AWAY_TIME`, so without this set the request could go round the same agents for ever.
         let mut failed = BTreeSet::new();
         while let Some(request) = open.pop() {
@@ -212,7 +213,8 @@ mod tests {
 
     #[test]
     fn traces_are_spread_and_stay_when_an_agent_goes() {
-        let (all, fewer) = (members(4), members(3));
+        let all = members(4);
+        let fewer = members(3);
         let ids: Vec<[u8; 16]> = (0..1000u64).map(|n| (u128::from(n) << 64 | 7).to_be_bytes()).collect();
         let mut counts = [0; 4];
         for id in &ids {

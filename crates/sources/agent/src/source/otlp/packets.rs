@@ -31,10 +31,12 @@ pub async fn receive(receiver: Arc<OtlpReceiver>, address: String, mut stop: Sto
 async fn receive_all(receiver: &Arc<OtlpReceiver>, address: &str) -> std::io::Result<()> {
     let socket = receiver.job.note_port(address, network::listen::udp(address).await)?;
     let handle = |message| {
-        let (protocol, format, headers) = (Protocol::Jaeger, BodyFormat::PACKET.message, HeaderMap::new());
+        let protocol = Protocol::Jaeger;
+        let format = BodyFormat::PACKET.message;
+        let headers = HeaderMap::new();
         let memory = receiver.memory().reservation();
-        let (receiver, push) =
-            (receiver.clone(), Push { protocol, format, message, headers, peer: None, memory });
+        let receiver = receiver.clone();
+        let push = Push { protocol, format, message, headers, peer: None, memory };
         async move {
             if let Err(error) = receiver.receive(push).await {
                 tracing::debug!(error = error.message(), "rejected a Jaeger packet");

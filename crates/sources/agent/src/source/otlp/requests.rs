@@ -18,8 +18,9 @@ use wire::{WireError, otlp};
 /// # Errors
 /// 400 for a damaged message, and for spans of which none can be taken; 413 for one that would take too much memory.
 pub fn of_push(push: &mut Push) -> Result<(Option<SignalRequest>, PushOutcome), PushError> {
-    let (tenant, message, mut outcome) =
-        (push.tenant()?, std::mem::take(&mut push.message), PushOutcome::default());
+    let tenant = push.tenant()?;
+    let message = std::mem::take(&mut push.message);
+    let mut outcome = PushOutcome::default();
     let held_bytes = push.memory.hold_decoded(&push.format, &message)?;
     let (protocol, body) = match (push.protocol.signal(), &push.format) {
         (_, MessageFormat::RemoteWriteV1 | MessageFormat::RemoteWriteV2) => {
@@ -175,7 +176,8 @@ mod tests {
 
     #[test]
     fn texts_that_version_2_names_once_count_for_each_series() {
-        let (long, mut request) = (vec![b'a'; 100_000], RequestV2::default());
+        let long = vec![b'a'; 100_000];
+        let mut request = RequestV2::default();
         let series = Series {
             labels: vec![(&b"__name__"[..], &long[..])],
             floats: vec![(5, 1.0)],

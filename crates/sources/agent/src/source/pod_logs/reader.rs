@@ -114,7 +114,8 @@ impl Reader {
 
     /// Hands over the new lines of an answer. A last line without a line break is complete only if its run `has_ended`.
     async fn copy(&mut self, mut answer: Response, has_ended: bool) -> std::result::Result<(), Interruption> {
-        let (mut splitter, mut resumption) = (LineSplitter::default(), Resumption::new(self.position));
+        let mut splitter = LineSplitter::default();
+        let mut resumption = Resumption::new(self.position);
         let mut heard = Instant::now();
         loop {
             let Ok(chunk) = timeout(ENDED_SILENCE_MAX, answer.chunk()).await else {

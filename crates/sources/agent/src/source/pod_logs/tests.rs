@@ -42,7 +42,8 @@ proptest! {
         // Lines of one moment in two files cannot be told apart.
         let is_rotated = is_rotated && rest.iter().all(|line| Some(line.ts_ns) != newest_ns);
         let position = Position::parse(&position.to_string()).unwrap();
-        let (mut resumption, mut new) = (Resumption::new(position), Vec::new());
+        let mut resumption = Resumption::new(position);
+        let mut new = Vec::new();
         for line in answer(if is_rotated { rest } else { &log }, position) {
             resumption.take(line, &mut new);
         }
@@ -63,7 +64,8 @@ fn long_lines_are_split_at_the_same_places_whatever_the_chunks() {
     let long = "é".repeat(LINE_BYTES_MAX);
     let text = format!("2024-05-01T10:00:00.5Z {long}\n2024-05-01T10:00:01Z \n2024-05-01T10:00:02Z end");
     let split = |size: usize| {
-        let (mut splitter, mut lines) = (LineSplitter::default(), Vec::new());
+        let mut splitter = LineSplitter::default();
+        let mut lines = Vec::new();
         for chunk in text.as_bytes().chunks(size) {
             splitter.push(chunk, &mut |line| lines.push(line)).unwrap();
         }
@@ -129,7 +131,8 @@ async fn each_line_comes_once_although_agent_and_container_restart_and_a_namespa
     let job = Arc::new(Job::new("test", Pipeline::default(), Importance::Normal, &context));
     let read_until = async |second: i64, lines: u64| {
         let (stopping, stop) = Stop::new();
-        let (source, own) = (source(&config, &AgentConfig::default()).unwrap().unwrap(), job.clone());
+        let source = source(&config, &AgentConfig::default()).unwrap().unwrap();
+        let own = job.clone();
         let task = tokio::spawn(async move { source.run(own, stop).await.unwrap() });
         let expected =
             BTreeMap::from([("u1/app".to_owned(), format!("{}+{lines}", START_NS + second * SECOND_NS))]);
@@ -148,7 +151,8 @@ async fn each_line_comes_once_although_agent_and_container_restart_and_a_namespa
     runs.lock()[1].push((7, "more"));
     read_until(7, 2).await;
     context.intake.store(Delivery::default()).await;
-    let (mut reader, mut lines) = (context.outbox.reader("test"), Vec::new());
+    let mut reader = context.outbox.reader("test");
+    let mut lines = Vec::new();
     while let Some(record) = reader.next_record().unwrap() {
         for part in &record.parts {
             let Content::Lines(batch) = &part.content else { continue };

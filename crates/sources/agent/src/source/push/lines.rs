@@ -145,7 +145,8 @@ impl Receiver for LineReceiver {
     }
 
     async fn receive(&self, push: Push) -> Result<PushOutcome, PushError> {
-        let (tenant, now_ns) = (push.tenant()?, self.job.clock.now_ns());
+        let tenant = push.tenant()?;
+        let now_ns = self.job.clock.now_ns();
         let Push { format, message, mut memory, .. } = push;
         let decoded_bytes = memory.hold_decoded(&format, &message)?;
         let (entries, entry_bytes, invalid) = {
@@ -257,7 +258,8 @@ mod tests {
 
     /// Texts of the lines that `outbox` has.
     fn stored(outbox: &Outbox) -> Vec<String> {
-        let (mut reader, mut texts) = (outbox.reader("test"), Vec::new());
+        let mut reader = outbox.reader("test");
+        let mut texts = Vec::new();
         while let Some(record) = reader.next_record().unwrap() {
             for part in record.parts {
                 let Content::Lines(batch) = part.content else { continue };

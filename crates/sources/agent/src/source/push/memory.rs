@@ -152,7 +152,8 @@ impl Reservation {
                  give the agent more memory, or raise limits_config.max_inflight_bytes"
             )));
         }
-        let (charge, of_others) = (limits.charge(bytes), usage.used_bytes - self.charged_bytes);
+        let charge = limits.charge(bytes);
+        let of_others = usage.used_bytes - self.charged_bytes;
         if charge > self.charged_bytes
             && of_others > 0
             && of_others.saturating_add(charge) > shared_bytes / 4 * quarters
@@ -179,7 +180,10 @@ impl Reservation {
     /// The errors of [`Reservation::hold`]; 413 for more than [`BODY_BYTES_MAX`]; 503 for a body that stalls or breaks off.
     pub async fn read(&mut self, body: Body) -> PushResult<Bytes> {
         let announced = body.size_hint().exact().unwrap_or(0);
-        let (mut bytes, mut stream, mut length, mut refusal) = (Vec::new(), body.into_data_stream(), 0, None);
+        let mut bytes = Vec::new();
+        let mut stream = body.into_data_stream();
+        let mut length = 0;
+        let mut refusal = None;
         while length <= BODY_BYTES_MAX {
             let part = match tokio::time::timeout(IDLE_TIMEOUT, stream.next()).await {
                 Ok(None) => return refusal.map_or_else(|| Ok(Bytes::from(bytes)), Err),
@@ -231,7 +235,8 @@ impl Reservation {
         let body_bytes = body.len() as u64;
         // Only half of the remaining limit is usable, because a growing buffer briefly exists twice.
         let fitting_bytes = self.memory.0.lock().limits.single_bytes.saturating_sub(body_bytes) / 2;
-        let (mut guess_bytes, mut room_bytes) = (body_bytes.max(16 << 10) * GROWTH, 0);
+        let mut guess_bytes = body_bytes.max(16 << 10) * GROWTH;
+        let mut room_bytes = 0;
         loop {
             // The decompressed size is unknown in advance, so each attempt allows more room. The guess is
             // capped at the free memory, so that one that is too high does not cause a 503. The cap is

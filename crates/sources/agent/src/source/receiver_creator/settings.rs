@@ -30,7 +30,8 @@ pub fn agent_config(name: &str, instance: &Instance) -> Result<AgentConfig> {
 }
 
 fn simple_job(keys: &Keys) -> Value {
-    let (endpoint, tls) = (keys.text("endpoint").unwrap_or_default(), keys.section("tls"));
+    let endpoint = keys.text("endpoint").unwrap_or_default();
+    let tls = keys.section("tls");
     let interval = keys.take("collection_interval").unwrap_or_else(|| "10s".into());
     let mut job = Value::from(keys.renamed(&["metrics_path", "params", "follow_redirects"]));
     job["job_name"] = keys.text("job_name").unwrap_or_else(|| format!("prometheus_simple/{endpoint}")).into();

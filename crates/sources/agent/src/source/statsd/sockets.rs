@@ -266,7 +266,8 @@ impl Reader {
     }
 
     async fn read_stream(mut self, mut input: Input) {
-        let (mut buffer, mut framing) = (vec![0; READ_BYTES], Framing::default());
+        let mut buffer = vec![0; READ_BYTES];
+        let mut framing = Framing::default();
         let is_complete = loop {
             match self.read(&mut input, &mut buffer).await {
                 Some(Ok(0)) => break true,

@@ -90,7 +90,8 @@ impl Framing {
 
     /// Takes the complete messages from the front of `buffer`.
     pub fn take_messages(&mut self, buffer: &mut Vec<u8>) -> Vec<String> {
-        let (mut messages, mut start) = (Vec::new(), 0);
+        let mut messages = Vec::new();
+        let mut start = 0;
         self.is_waiting = false;
         while start < buffer.len() {
             let Some((text, used)) = self.step(&buffer[start..]) else { break };
@@ -189,7 +190,8 @@ mod tests {
 
     #[test]
     fn a_line_waits_only_until_the_end_of_messages_is_known() {
-        let (mut framing, mut buffer) = (Framing::new(100), b"<3>first\n".to_vec());
+        let mut framing = Framing::new(100);
+        let mut buffer = b"<3>first\n".to_vec();
         assert!(framing.take_messages(&mut buffer).is_empty() && framing.is_waiting());
         framing.stop_waiting();
         assert_eq!(framing.take_messages(&mut buffer), ["<3>first"]);
@@ -207,7 +209,9 @@ mod tests {
             sent in proptest::collection::vec("<11>[a1 ]{0,9}(\n[a1 ]{0,9}){0,5}a", 0..9),
             size in 1..30usize,
         ) {
-            let (mut framing, mut buffer, mut messages) = (Framing::new(100), Vec::new(), Vec::new());
+            let mut framing = Framing::new(100);
+            let mut buffer = Vec::new();
+            let mut messages = Vec::new();
             let stream: Vec<u8> = sent.iter().flat_map(|message| message.bytes().chain([0])).collect();
             for piece in stream.chunks(size) {
                 buffer.extend_from_slice(piece);
@@ -218,7 +222,9 @@ mod tests {
 
         #[test]
         fn the_division_of_the_stream_does_not_matter(stream in "([0-9]{1,2} <|[a1 ]{1,20}|<1>|\n|\\x00){0,30}", size in 1..30usize) {
-            let (mut framing, mut buffer, mut messages) = (Framing::new(16), Vec::new(), Vec::new());
+            let mut framing = Framing::new(16);
+            let mut buffer = Vec::new();
+            let mut messages = Vec::new();
             for piece in stream.as_bytes().chunks(size) {
                 buffer.extend_from_slice(piece);
                 messages.extend(framing.take_messages(&mut buffer));

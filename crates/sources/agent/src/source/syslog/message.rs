@@ -94,7 +94,8 @@ fn new_format<'m>(rest: &'m str, message: &mut Message<'m>) -> Option<()> {
     let mut words = rest.splitn(6, ' ');
     let mut field = || words.next().map(|word| if word == "-" { "" } else { word });
     let header = [field()?, field()?, field()?, field()?, field()?];
-    let (time, rest) = (header[0], words.next().filter(|rest| !rest.is_empty())?);
+    let time = header[0];
+    let rest = words.next().filter(|rest| !rest.is_empty())?;
     let without_data = rest.strip_prefix('-').filter(|behind| behind.is_empty() || behind.starts_with(' '));
     // Some senders omit the structured data, and some write the time as Unix seconds. To count as a header,
     // the text needs either a time, or a dash in its place and the structured data field.
@@ -170,7 +171,8 @@ fn host_and_tag<'m>(behind: &'m str, message: &mut Message<'m>) {
 /// lines also begin with a time.
 fn begins_header(time: &str, behind: &str) -> bool {
     let mut words = behind.split(' ');
-    let (first, second) = (words.next().unwrap_or_default(), words.next().unwrap_or_default());
+    let first = words.next().unwrap_or_default();
+    let second = words.next().unwrap_or_default();
     let is_level = |word: &str| LEVELS.contains(&word.split(':').next().unwrap_or_default());
     let is_name = first.starts_with(|c: char| c.is_alphanumeric() || matches!(c, ':' | '/' | '(' | '_'));
     let has_tag = [first, second].iter().any(|word| word.ends_with(':') && !is_level(word));

@@ -56,7 +56,8 @@ impl Receiver {
     }
 
     async fn read_datagrams(&self, socket: &UdpSocket, stop: &mut Stop) -> io::Result<()> {
-        let (mut buffer, local) = (vec![0; READ_BYTES], socket.local_addr()?);
+        let mut buffer = vec![0; READ_BYTES];
+        let local = socket.local_addr()?;
         loop {
             let (length, peer) = tokio::select! {
                 received = socket.recv_from(&mut buffer) => received?,
@@ -65,8 +66,8 @@ impl Receiver {
             self.deliver(self.messages_of_datagram(&buffer[..length]), 0, Ends::new(peer, local)).await;
         }
         // The runtime may not know of the last datagrams yet, so they are read without it. The socket does not block.
-        let (socket, stopped) =
-            (std::net::UdpSocket::from(SockRef::from(socket).try_clone()?), Instant::now());
+        let socket = std::net::UdpSocket::from(SockRef::from(socket).try_clone()?);
+        let stopped = Instant::now();
         while let Ok((length, peer)) = socket.recv_from(&mut buffer) {
             self.deliver(self.messages_of_datagram(&buffer[..length]), 0, Ends::new(peer, local)).await;
             if stopped.elapsed() >= DRAIN_TIME {
@@ -148,7 +149,9 @@ impl Receiver {
     ) -> io::Result<()> {
         let source = self.last_source.fetch_add(1, Ordering::Relaxed) + 1;
         let idle_timeout = self.config.idle_timeout.duration().max(Duration::from_secs(1));
-        let (mut buffer, mut framing, mut stopped) = (Vec::new(), self.framing(), None::<Instant>);
+        let mut buffer = Vec::new();
+        let mut framing = self.framing();
+        let mut stopped = None::<Instant>;
         // Whether data has been read since the stop.
         let mut is_writing = false;
         let end = loop {

@@ -24,8 +24,10 @@ struct Port {
 
 impl Port {
     async fn open(mut syslog: Value, stages: Value) -> Self {
-        let ([port], dir) = (testkit::free_ports().unwrap(), tempfile::tempdir().unwrap());
-        let (address, context) = (format!("127.0.0.1:{port}"), JobContext::for_test(dir.path()));
+        let [port] = testkit::free_ports().unwrap();
+        let dir = tempfile::tempdir().unwrap();
+        let address = format!("127.0.0.1:{port}");
+        let context = JobContext::for_test(dir.path());
         (syslog["listen_address"], syslog["labels"]) = (json!(address), json!({"job": "test"}));
         let config = serde_json::from_value(json!({"syslog": syslog})).unwrap();
         let source = source(&config, &AgentConfig::default()).unwrap().unwrap();
@@ -60,7 +62,8 @@ impl Port {
 
     /// Stops the job, and returns the rows that a server would keep.
     async fn stop(self) -> BTreeSet<(i64, String)> {
-        let (mut reader, mut rows) = (self.context.outbox.reader("test"), BTreeSet::new());
+        let mut reader = self.context.outbox.reader("test");
+        let mut rows = BTreeSet::new();
         self.stopping.send_replace(true);
         self.task.await.unwrap();
         self.context.intake.store(Default::default()).await;

@@ -61,7 +61,8 @@ fn a_log_of_another_zone_stays_recognised_after_a_stall() {
 #[test]
 fn a_doubtful_time_counts_only_if_it_is_now() {
     for form in ["error: 2026-12-20 TIME failed", "[main] 2026-12-20 TIME failed", "TIME elapsed"] {
-        let (recent, old) = (form.replace("TIME", "09:59:50"), form.replace("TIME", "09:10:00"));
+        let recent = form.replace("TIME", "09:59:50");
+        let old = form.replace("TIME", "09:10:00");
         assert_eq!(times(&[(&recent, TEN), (&old, TEN)]), [TEN - 10, TEN], "{form}");
     }
 }

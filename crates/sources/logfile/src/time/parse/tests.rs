@@ -5,7 +5,8 @@ use proptest::prelude::*;
 fn read(text: &str) -> Option<(String, &str)> {
     let (time, length) = parse(text.as_bytes())?;
     let WrittenTime { layout, date: [a, b, c], ns, zone, .. } = time;
-    let (seconds, rest_ns) = (ns.div_euclid(SECOND_NS), ns.rem_euclid(SECOND_NS));
+    let seconds = ns.div_euclid(SECOND_NS);
+    let rest_ns = ns.rem_euclid(SECOND_NS);
     let clock = match layout {
         DateLayout::Unix => seconds.to_string(),
         _ => format!("{a}/{b}/{c} {:02}:{:02}:{:02}", seconds / 3600, seconds / 60 % 60, seconds % 60),

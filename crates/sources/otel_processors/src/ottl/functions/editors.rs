@@ -73,7 +73,8 @@ pub const FUNCTIONS: &[Function] = &[
         "replace_all_matches",
         "=target *pattern replacement @function? replacement_format?",
         |call, ctx| {
-            let (regex, replacement) = (call.regex(1)?, Replacement::new(call, 2, ctx)?);
+            let regex = call.regex(1)?;
+            let replacement = Replacement::new(call, 2, ctx)?;
             call.change_map(ctx, |map, _| {
                 let mut has_changed = false;
                 for pair in map {
@@ -151,7 +152,8 @@ fn limit<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>) -> Result<Value<'a>>
 }
 
 fn merge_maps<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>) -> Result<Value<'a>> {
-    let (source, strategy) = (call.map(1, ctx)?, call.text(2, ctx)?);
+    let source = call.map(1, ctx)?;
+    let strategy = call.text(2, ctx)?;
     let (inserts, updates) = match &*strategy {
         "insert" => (true, false),
         "update" => (false, true),
@@ -247,7 +249,8 @@ impl<'a> Flattener<'a> {
 fn truncate_all<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>) -> Result<Value<'a>> {
     let len_max = usize::try_from(call.int(1, ctx)?)
         .map_err(|_| Error::invalid("truncate_all: the limit is negative"))?;
-    let (is_safe, marker) = (call.flag(2, true, ctx)?, call.text_or(3, "", ctx)?);
+    let is_safe = call.flag(2, true, ctx)?;
+    let marker = call.text_or(3, "", ctx)?;
     if marker.len() > len_max {
         return Err(Error::invalid("truncate_all: the marker is longer than the limit"));
     }
@@ -306,7 +309,9 @@ impl<'a> Replacement<'a> {
 
     /// Returns `text` with all matches replaced; `None` if there are none, or if the text budget is used up.
     fn in_text(&self, regex: &GoRegex, text: &[u8]) -> Option<Vec<u8>> {
-        let (mut out, mut end, mut has_match) = (Vec::new(), 0, false);
+        let mut out = Vec::new();
+        let mut end = 0;
+        let mut has_match = false;
         // Capturing groups costs several times as much as finding matches, so it is avoided when the replacement needs none.
         if self.function.is_none() && !self.text.contains('$') {
             for whole in regex.find_all(text) {
@@ -353,7 +358,8 @@ impl<'a> Replacement<'a> {
 }
 
 fn replace_all_patterns<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>) -> Result<Value<'a>> {
-    let (mode, regex) = (call.text(1, ctx)?, call.regex(2)?);
+    let mode = call.text(1, ctx)?;
+    let regex = call.regex(2)?;
     let replacement = Replacement::new(call, 3, ctx)?;
     let of_keys = match &*mode {
         "key" => true,
@@ -365,7 +371,8 @@ fn replace_all_patterns<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>) -> Re
         }
     };
     call.change_map(ctx, |map, _| {
-        let (mut has_changed, mut new_map) = (false, UniquePairs::default());
+        let mut has_changed = false;
+        let mut new_map = UniquePairs::default();
         for pair in std::mem::take(map) {
             let KeyValue { mut key, mut value } = pair;
             if of_keys {

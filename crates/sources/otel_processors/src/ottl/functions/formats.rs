@@ -44,7 +44,8 @@ fn set(pairs: &mut Pairs, key: &str, value: AnyValue<'static>) {
 /// Removes the backslash before any of `letters` in `text`. If `letters` includes `=`, as it does for CEF
 /// extensions, the escapes for line feed and carriage return are converted too.
 fn unescaped(text: &str, letters: &str) -> String {
-    let (mut out, mut rest) = (String::new(), text.chars());
+    let mut out = String::new();
+    let mut rest = text.chars();
     while let Some(letter) = rest.next() {
         let next = rest.clone().next().filter(|_| letter == '\\');
         let meant = match next {
@@ -63,7 +64,8 @@ fn unescaped(text: &str, letters: &str) -> String {
 
 /// Splits the first `count` fields off `text` at unescaped `|` characters. Returns them with the rest of the text.
 fn header(text: &str, count: usize) -> Option<(Vec<&str>, &str)> {
-    let (mut parts, mut rest) = (Vec::new(), text);
+    let mut parts = Vec::new();
+    let mut rest = text;
     while parts.len() < count {
         let mut is_escaped = false;
         let end = rest.find(|letter| {
@@ -111,7 +113,8 @@ fn extensions(line: &str) -> Pairs {
     let mut pairs = Pairs::default();
     // `open` holds the key and the start of the value being read. `word` is the start of the current word,
     // which becomes the next key if an `=` follows.
-    let (mut open, mut is_escaped): (Option<(&str, usize)>, bool) = (None, false);
+    let mut open: Option<(&str, usize)> = None;
+    let mut is_escaped: bool = false;
     let mut word = 0;
     for (at, letter) in line.char_indices() {
         if letter == '=' && !is_escaped && word < at && !line[word..at].contains('\\') {
@@ -192,7 +195,8 @@ fn elf(block: &str) -> Result<Pairs> {
         ("end-date", "elf.end_date"),
         ("remark", "elf.remark"),
     ];
-    let (mut pairs, mut entries) = (Pairs::default(), Vec::new());
+    let mut pairs = Pairs::default();
+    let mut entries = Vec::new();
     let mut names: Vec<String> = Vec::new();
     for line in block.lines().map(str::trim).filter(|line| !line.is_empty()) {
         let Some(directive) = line.strip_prefix('#') else {
@@ -224,7 +228,8 @@ fn elf(block: &str) -> Result<Pairs> {
 
 /// Splits `line` at spaces and tabs, except within double quotes.
 fn quoted_fields(line: &str) -> Vec<&str> {
-    let (mut fields, mut rest) = (Vec::new(), line);
+    let mut fields = Vec::new();
+    let mut rest = line;
     while !rest.is_empty() {
         let (field, behind) = match rest.strip_prefix('"') {
             Some(inner) => inner.split_once('"').unwrap_or((inner, "")),
@@ -257,7 +262,8 @@ fn clf(line: &str, is_combined: bool) -> Result<Pairs> {
         parts.into_iter().for_each(|(key, part)| set(&mut pairs, key, text(part)));
     }
     let mut parts = behind.trim_start().splitn(3, ' ');
-    let (status, bytes) = (parts.next().unwrap_or_default(), parts.next().ok_or_else(wrong)?);
+    let status = parts.next().unwrap_or_default();
+    let bytes = parts.next().ok_or_else(wrong)?;
     set(&mut pairs, "clf.status", AnyValue::Int(status.parse().map_err(|_| wrong())?));
     if bytes != "-" {
         set(&mut pairs, "clf.bytes", AnyValue::Int(bytes.parse().map_err(|_| wrong())?));
@@ -276,7 +282,8 @@ fn clf(line: &str, is_combined: bool) -> Result<Pairs> {
 /// Parses the quoted string at the start of `line`. Returns its unescaped text and the rest of the line.
 fn quoted(line: &str) -> Option<(String, &str)> {
     let inner = line.strip_prefix('"')?;
-    let (mut out, mut letters) = (Vec::new(), inner.bytes().enumerate());
+    let mut out = Vec::new();
+    let mut letters = inner.bytes().enumerate();
     while let Some((at, byte)) = letters.next() {
         match byte {
             b'"' => return Some((String::from_utf8_lossy(&out).into_owned(), &inner[at + 1..])),

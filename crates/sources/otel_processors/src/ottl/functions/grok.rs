@@ -134,14 +134,17 @@ impl Reader<'_> {
         if depth > DEPTH_MAX || self.bytes > EXPRESSION_BYTES_MAX {
             return Err(Error::invalid("the patterns refer to each other, or are too long"));
         }
-        let (mut out, mut rest) = (String::new(), pattern);
+        let mut out = String::new();
+        let mut rest = pattern;
         while let Some((before, inner)) = rest.split_once("%{") {
             let (reference, behind) =
                 inner.split_once('}').ok_or_else(|| Error::invalid("a \"%{\" has no end"))?;
             rest = behind;
             out.push_str(before);
             let mut parts = reference.split(':');
-            let (name, id, kind) = (parts.next().unwrap_or_default(), parts.next(), parts.next());
+            let name = parts.next().unwrap_or_default();
+            let id = parts.next();
+            let kind = parts.next();
             let expression = self.patterns.get(name).copied();
             let expression = expression.ok_or_else(|| {
                 Error::invalid(format!("the agent does not have the pattern {name:?}; define it"))

@@ -121,7 +121,8 @@ fn community_id<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>) -> Result<Val
     const PROTOCOLS: [(&str, u8); 7] =
         [("ICMP", 1), ("TCP", 6), ("UDP", 17), ("RSVP", 46), ("ICMP6", 58), ("ICMPV6", 58), ("SCTP", 132)];
     let mut side = |at: usize| -> Result<(Vec<u8>, u16)> {
-        let (text, port) = (call.text(at, ctx)?, call.int(at + 1, ctx)?);
+        let text = call.text(at, ctx)?;
+        let port = call.int(at + 1, ctx)?;
         let address =
             text.parse().map_err(|_| Error::invalid(format!("CommunityID: {text:?} is no address")))?;
         let bytes = match address {
@@ -132,7 +133,8 @@ fn community_id<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>) -> Result<Val
             u16::try_from(port).map_err(|_| Error::invalid(format!("CommunityID: {port} is no port")))?;
         Ok((bytes, port))
     };
-    let (source, destination) = (side(0)?, side(2)?);
+    let source = side(0)?;
+    let destination = side(2)?;
     let name = call.text_or(4, "TCP", ctx)?.to_uppercase();
     let protocol = PROTOCOLS.into_iter().find(|(known, _)| *known == name);
     let (_, protocol) =

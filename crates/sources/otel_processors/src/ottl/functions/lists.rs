@@ -35,7 +35,8 @@ pub const FUNCTIONS: &[Function] = &[
         Ok(values.find(|value| *value != AnyValue::Empty).map_or(NIL, Value::Any))
     }),
     function("ContainsValue", "target item", |call, ctx| {
-        let (items, item) = (call.list(0, ctx)?, call.value(1, ctx)?);
+        let items = call.list(0, ctx)?;
+        let item = call.value(1, ctx)?;
         Ok(Value::bool(items.into_iter().any(|other| is_equal(&Value::Any(other), &item))))
     }),
     function("Sort", "target order?", sort),
@@ -157,7 +158,8 @@ fn is_true<'a>(
 }
 
 fn sort<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>) -> Result<Value<'a>> {
-    let (mut items, direction) = (call.list(0, ctx)?, call.text_or(1, "asc", ctx)?);
+    let mut items = call.list(0, ctx)?;
+    let direction = call.text_or(1, "asc", ctx)?;
     let is_simple = |item: &AnyValue<'_>| {
         matches!(item, AnyValue::Int(_) | AnyValue::Double(_) | AnyValue::String(_) | AnyValue::Bool(_))
     };

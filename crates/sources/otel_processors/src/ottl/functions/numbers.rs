@@ -40,7 +40,8 @@ pub const FUNCTIONS: &[Function] = &[
             .ok_or_else(|| Error::invalid("Log: a positive number is needed"))
     }),
     function("ParseInt", "target base", |call, ctx| {
-        let (text, base) = (call.text(0, ctx)?, call.int(1, ctx)?);
+        let text = call.text(0, ctx)?;
+        let base = call.int(1, ctx)?;
         let base = u32::try_from(base).ok().filter(|base| matches!(base, 0 | 2..=36));
         let base = base.ok_or_else(|| Error::invalid("ParseInt: the base must be 0, or 2 to 36"))?;
         go::parse_int(&text, base).map(Value::int)
@@ -107,7 +108,8 @@ fn float(value: Value<'_>) -> Option<f64> {
 }
 
 fn is_in_network<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>) -> Result<Value<'a>> {
-    let (target, networks) = (call.text(0, ctx)?, call.list(1, ctx)?);
+    let target = call.text(0, ctx)?;
+    let networks = call.list(1, ctx)?;
     let Ok(address) = target.parse::<IpAddr>() else { return Ok(Value::bool(false)) };
     // IPv4 addresses are shifted to the top of 128 bits, so that one kind of mask serves both versions.
     let bits = |address: IpAddr| match address {
@@ -121,7 +123,8 @@ fn is_in_network<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>) -> Result<Va
             .and_then(|(start, length)| Some((start.parse::<IpAddr>().ok()?, length.parse::<u32>().ok()?)));
         let (start, length) =
             parsed.ok_or_else(|| Error::invalid(format!("IsInCIDR: {text:?} is no network")))?;
-        let ((address_bits, size), (start_bits, _)) = (bits(address), bits(start));
+        let (address_bits, size) = bits(address);
+        let (start_bits, _) = bits(start);
         let mask = if length == 0 { 0 } else { u128::MAX << (128 - length.min(size)) };
         if start.is_ipv4() == address.is_ipv4() && address_bits & mask == start_bits & mask {
             return Ok(Value::bool(true));

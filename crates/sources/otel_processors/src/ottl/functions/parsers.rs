@@ -50,13 +50,15 @@ fn of_json(value: serde_json::Value) -> AnyValue<'static> {
 
 fn parse_pairs<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>) -> Result<Value<'a>> {
     let input = call.text(0, ctx)?;
-    let (delimiter, between) = (call.text_or(1, "=", ctx)?, call.text_or(2, " ", ctx)?);
+    let delimiter = call.text_or(1, "=", ctx)?;
+    let between = call.text_or(2, " ", ctx)?;
     Ok(Value::Any(AnyValue::Map(key_value_pairs(&input, &delimiter, &between)?)))
 }
 
 fn pairs_as_text<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>) -> Result<Value<'a>> {
     let mut map = call.map(0, ctx)?;
-    let (delimiter, between) = (call.text_or(1, "=", ctx)?, call.text_or(2, " ", ctx)?);
+    let delimiter = call.text_or(1, "=", ctx)?;
+    let between = call.text_or(2, " ", ctx)?;
     text_budget::reserve(map.len(), delimiter.len() + between.len())?;
     if call.flag(3, false, ctx)? {
         map.sort_by(|left, right| left.key.cmp(&right.key));
@@ -75,7 +77,8 @@ fn pairs_as_text<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>) -> Result<Va
 }
 
 fn parse_csv<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>) -> Result<Value<'a>> {
-    let (row, headers) = (call.text(0, ctx)?, call.text(1, ctx)?);
+    let row = call.text(0, ctx)?;
+    let headers = call.text(1, ctx)?;
     let delimiter = call.text_or(2, ",", ctx)?;
     let header_delimiter = if call.has(3) { call.text(3, ctx)? } else { delimiter.clone() };
     let quotes = match &*call.text_or(4, "strict", ctx)? {
@@ -116,7 +119,8 @@ fn parse_csv<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>) -> Result<Value<
 /// A criterion is `{"equals": [...]}`, `{"range": {"min": 400, "max": 499}}` with inclusive bounds, or a
 /// class of HTTP status codes such as `{"range": "4xx"}`.
 fn parse_severity<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>) -> Result<Value<'a>> {
-    let (target, mapping) = (call.value(0, ctx)?.into_any(), call.map(1, ctx)?);
+    let target = call.value(0, ctx)?.into_any();
+    let mapping = call.map(1, ctx)?;
     let number = match &target {
         AnyValue::Int(number) => Some(*number),
         AnyValue::String(_) => None,

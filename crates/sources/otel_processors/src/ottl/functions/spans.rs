@@ -58,8 +58,8 @@ fn name_by_conventions(span: &mut Record<'_>) -> Option<String> {
         return joined(Some(method), place);
     }
     if let Some(system) = text(&["rpc.system.name", "rpc.system"]) {
-        let (service, method) =
-            (text(&["rpc.service", "rpc.grpc.service"]), text(&["rpc.method", "rpc.grpc.method"]));
+        let service = text(&["rpc.service", "rpc.grpc.service"]);
+        let method = text(&["rpc.method", "rpc.grpc.method"]);
         return Some(match (service, method) {
             (Some(service), Some(method)) if !method.contains('/') => format!("{service}/{method}"),
             (service, method) => method.or(service).unwrap_or(system),

@@ -37,19 +37,23 @@ pub const FUNCTIONS: &[Function] = &[
         Ok(Value::bool(call.text(0, ctx)?.ends_with(&*call.text(1, ctx)?)))
     }),
     function("TrimPrefix", "value prefix", |call, ctx| {
-        let (text, prefix) = (call.text(0, ctx)?, call.text(1, ctx)?);
+        let text = call.text(0, ctx)?;
+        let prefix = call.text(1, ctx)?;
         Ok(Value::text(text.strip_prefix(&*prefix).unwrap_or(&text).to_owned()))
     }),
     function("TrimSuffix", "value suffix", |call, ctx| {
-        let (text, suffix) = (call.text(0, ctx)?, call.text(1, ctx)?);
+        let text = call.text(0, ctx)?;
+        let suffix = call.text(1, ctx)?;
         Ok(Value::text(text.strip_suffix(&*suffix).unwrap_or(&text).to_owned()))
     }),
     function("Trim", "target replacement?", |call, ctx| {
-        let (text, cut) = (call.text(0, ctx)?, call.text_or(1, " ", ctx)?);
+        let text = call.text(0, ctx)?;
+        let cut = call.text_or(1, " ", ctx)?;
         Ok(Value::text(text.trim_matches(|letter| cut.contains(letter)).to_owned()))
     }),
     function("Split", "target delimiter", |call, ctx| {
-        let (text, delimiter) = (call.text(0, ctx)?, call.text(1, ctx)?);
+        let text = call.text(0, ctx)?;
+        let delimiter = call.text(1, ctx)?;
         let part = |part: &str| {
             text_budget::reserve(1, size_of::<AnyValue<'_>>())?;
             Ok(AnyValue::String(part.as_bytes().to_vec().into()))
@@ -79,7 +83,8 @@ pub const FUNCTIONS: &[Function] = &[
         })
     }),
     function("Index", "target value", |call, ctx| {
-        let (target, wanted) = (call.value(0, ctx)?, call.value(1, ctx)?);
+        let target = call.value(0, ctx)?;
+        let wanted = call.value(1, ctx)?;
         let at = match (&target, &wanted) {
             (Value::Any(AnyValue::Array(items)), wanted) => {
                 items.iter().position(|item| is_equal(&Value::Any(item.clone()), wanted))
@@ -92,7 +97,8 @@ pub const FUNCTIONS: &[Function] = &[
         Ok(Value::int(at.map_or(-1, |at| at as i64)))
     }),
     function("Base64Encode", "value variant?", |call, ctx| {
-        let (text, variant) = (call.text(0, ctx)?, call.text_or(1, "base64", ctx)?);
+        let text = call.text(0, ctx)?;
+        let variant = call.text_or(1, "base64", ctx)?;
         let mut out = Vec::new();
         put_base64(&mut out, text.as_bytes());
         let mut out = String::from_utf8_lossy(&out).into_owned();
@@ -162,7 +168,8 @@ fn push_literal(regex: &mut String, letter: char) {
 }
 
 fn concat<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>) -> Result<Value<'a>> {
-    let (values, delimiter) = (call.list(0, ctx)?, call.text(1, ctx)?);
+    let values = call.list(0, ctx)?;
+    let delimiter = call.text(1, ctx)?;
     text_budget::reserve(values.len(), delimiter.len())?;
     let text = |value: &AnyValue<'_>| match value {
         AnyValue::Empty => "<nil>".to_owned(),
@@ -177,7 +184,8 @@ pub fn snake_case(text: &str) -> String {
     let letters: Vec<char> = text.trim().chars().collect();
     let mut out = String::new();
     for (at, letter) in letters.iter().enumerate() {
-        let (before, after) = (at.checked_sub(1).map(|at| letters[at]), letters.get(at + 1));
+        let before = at.checked_sub(1).map(|at| letters[at]);
+        let after = letters.get(at + 1);
         let is_separator = |letter: char| matches!(letter, '_' | ' ' | '-' | '.');
         if is_separator(*letter) {
             out.push('_');
@@ -218,7 +226,8 @@ pub fn camel_case(text: &str) -> String {
 
 fn substring<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>) -> Result<Value<'a>> {
     let text = call.text(0, ctx)?;
-    let (start, length) = (call.int(1, ctx)?, call.int(2, ctx)?);
+    let start = call.int(1, ctx)?;
+    let length = call.int(2, ctx)?;
     let start = usize::try_from(start).map_err(|_| Error::invalid("Substring: the start is negative"))?;
     let length = usize::try_from(length).map_err(|_| Error::invalid("Substring: the length is negative"))?;
     let mut end = start.saturating_add(length);
@@ -234,7 +243,8 @@ fn substring<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>) -> Result<Value<
 }
 
 fn extract_patterns<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>) -> Result<Value<'a>> {
-    let (text, regex) = (call.text(0, ctx)?, call.regex(1)?);
+    let text = call.text(0, ctx)?;
+    let regex = call.regex(1)?;
     let mut pairs = Vec::new();
     if let Some(captures) = regex.compiled().captures(text.as_bytes()) {
         for (at, name) in regex.group_names().iter().enumerate() {
@@ -248,7 +258,8 @@ fn extract_patterns<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>) -> Result
 }
 
 fn format_text<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>) -> Result<Value<'a>> {
-    let (format, values) = (call.text(0, ctx)?, call.list(1, ctx)?);
+    let format = call.text(0, ctx)?;
+    let values = call.list(1, ctx)?;
     let texts: Vec<String> = values.iter().map(|value| lossy(value.text()).into_owned()).collect();
     let mut arguments = vec![template::Value::Text(format)];
     arguments.extend(values.iter().zip(&texts).map(|(value, text)| match value {
@@ -260,7 +271,8 @@ fn format_text<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>) -> Result<Valu
     let printf = PRINT_FUNCTIONS.iter().find(|function| function.name == "printf");
     let printf = printf.ok_or_else(|| Error::invalid("Format: the function is missing"))?;
     // `printf` does not read the time.
-    let (clock, mut regexes) = (base::Clock::manual(0), Regexes::default());
+    let clock = base::Clock::manual(0);
+    let mut regexes = Regexes::default();
     let mut context =
         TemplateContext { line: "", ts_ns: 0, clock: &clock, regexes: &mut regexes, host: None };
     let printed = (printf.call)(&mut context, &arguments)?;

@@ -20,7 +20,8 @@ pub const FUNCTIONS: &[Function] = &[
         Ok(Value::text(template::format_time(&time, &go_layout(&call.text(1, ctx)?)?)))
     }),
     function("TruncateTime", "time duration", |call, ctx| {
-        let (time, unit) = (time(call, ctx)?, call.value(1, ctx)?);
+        let time = time(call, ctx)?;
+        let unit = call.value(1, ctx)?;
         match unit {
             Value::Duration(unit) if unit > 0 => Ok(Value::Time(time - time.rem_euclid(unit))),
             other => {
@@ -86,7 +87,8 @@ fn duration<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>) -> Result<i64> {
 }
 
 fn parse_time<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>) -> Result<Value<'a>> {
-    let (text, format) = (call.text(0, ctx)?, call.text(1, ctx)?);
+    let text = call.text(0, ctx)?;
+    let format = call.text(1, ctx)?;
     let zone = match &*call.text_or(2, "", ctx)? {
         "" => TimeZone::UTC,
         name => TimeZone::get(name).map_err(|error| Error::invalid(error.to_string()))?,

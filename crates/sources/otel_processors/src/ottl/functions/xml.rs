@@ -87,7 +87,8 @@ fn select<'a>(
     ctx: &mut EvalContext<'_, 'a>,
     default: &'static str,
 ) -> Result<(Tree, Vec<Match>)> {
-    let (text, path) = (call.text(0, ctx)?, call.text_or(1, default, ctx)?);
+    let text = call.text(0, ctx)?;
+    let path = call.text_or(1, default, ctx)?;
     let wrong = |error: Error| Error::invalid(format!("{}: {error}", call.function.name));
     let tree = Tree::parse(&text).map_err(wrong)?;
     let found = Path::parse(&path).map_err(wrong)?.select(&tree);

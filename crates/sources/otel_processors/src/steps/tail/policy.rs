@@ -119,7 +119,8 @@ impl Policy {
         if depth > DEPTH_MAX {
             return Err(Error::invalid(format!("more than {DEPTH_MAX} policies are nested")));
         }
-        let (name, kind): (String, String) = (keys.take("name"), keys.take("type"));
+        let name: String = keys.take("name");
+        let kind: String = keys.take("type");
         let own = &keys.section(&kind);
         keys.allow(OTHER_TYPES);
         Self::of_kind(&kind, own, tests, depth)

@@ -90,7 +90,8 @@ impl<'p> Cases<'p> {
         match policy {
             Policy::Condition(condition) => Ok(condition.holds(self.facts)),
             Policy::Probabilistic { salt, threshold } => {
-                let (share, (low, high)) = (fraction(*threshold), self.bounds_of(salt));
+                let share = fraction(*threshold);
+                let (low, high) = self.bounds_of(salt);
                 if low < share && share < high { Err((salt.as_str(), share)) } else { Ok(share >= high) }
             }
             Policy::RateLimit(limit) => Ok(limit.has_room(self.facts, self.now_ns)),

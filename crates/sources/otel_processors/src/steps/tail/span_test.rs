@@ -116,7 +116,8 @@ impl SpanTest {
                 let mut any = |conditions: &'a [Condition],
                                span: &mut Record<'a>,
                                event: Option<&mut Record<'a>>| {
-                    let (scope, item) = (Some(&mut *scope), Some(span));
+                    let scope = Some(&mut *scope);
+                    let item = Some(span);
                     let ctx =
                         &mut EvalContext { scope, item, inner: event, ..EvalContext::new(resource, now_ns) };
                     conditions.iter().any(|condition| condition.holds(ctx).unwrap_or(false))
@@ -151,7 +152,8 @@ impl ValueSet {
 
 /// The code in an encoded status.
 fn status_code(status: &[u8]) -> u64 {
-    let (mut fields, mut code) = (FieldReader::new(status, "Status"), 0);
+    let mut fields = FieldReader::new(status, "Status");
+    let mut code = 0;
     while let Ok(Some(field)) = fields.next_field() {
         if let (3, FieldValue::Varint(number)) = field {
             code = number;

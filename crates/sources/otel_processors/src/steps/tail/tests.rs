@@ -179,7 +179,9 @@ fn the_weights_of_kept_traces_add_up_to_all_traces() {
     let error = "{name: e, type: status_code, status_code: {status_codes: [ERROR]}}";
     let share =
         |percent: u8| format!("{{type: probabilistic, probabilistic: {{sampling_percentage: {percent}}}}}");
-    let (fifth, half, most) = (share(20), share(50), share(80));
+    let fifth = share(20);
+    let half = share(50);
+    let most = share(80);
     let salted = "{type: probabilistic, probabilistic: {sampling_percentage: 50, hash_salt: other}}";
     for policies in [
         format!("{half}, {salted}"),

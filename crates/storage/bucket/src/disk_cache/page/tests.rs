@@ -21,9 +21,11 @@ proptest! {
         let page: Vec<u8> = (0..PAGE_BYTES).map(|at| (at % 251) as u8).collect();
         let mut chunks = divide(0, &page);
         chunks.retain(|number, _| mask >> number & 1 == 1);
-        let (file, within) = (encode(KEY, &chunks), start..PAGE_BYTES.min(start + length));
+        let file = encode(KEY, &chunks);
+        let within = start..PAGE_BYTES.min(start + length);
         let is_stored = within.clone().all(|at| chunks.contains_key(&(at / CHUNK_BYTES)));
-        let (header, mut read) = (Header::decode(&file).unwrap(), Vec::new());
+        let header = Header::decode(&file).unwrap();
+        let mut read = Vec::new();
         let found = header.locate(&within).and_then(|place| header.extract(&within, &file[place], &mut read));
         prop_assert_eq!(found.map(|()| &read[..]), is_stored.then(|| &page[within]));
         prop_assert_eq!(decode(&file), Some((KEY, chunks)));

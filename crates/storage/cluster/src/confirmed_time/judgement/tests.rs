@@ -151,7 +151,8 @@ fn a_step_back_that_lasts_takes_the_confirmed_time_along() {
 
 #[test]
 fn other_clocks_confirm_and_contradict() {
-    let (bucket, peers) = (Cause::Contradicted("the object store"), Cause::Contradicted("most other nodes"));
+    let bucket = Cause::Contradicted("the object store");
+    let peers = Cause::Contradicted("most other nodes");
     check(&[
         ("step 365d, bucket -1s", "0m", None),
         ("boot 365d, bucket 1h", "0m", None),

@@ -30,15 +30,21 @@ impl Cluster {
 
     /// The same with clocks of which each is `apart_ns` ahead of the one before.
     async fn start_apart(roles: &[&[Role]], apart_ns: i64) -> Self {
-        let (network, shared, mut nodes) = (MemoryNetwork::default(), Bucket::memory(), Vec::new());
+        let network = MemoryNetwork::default();
+        let shared = Bucket::memory();
+        let mut nodes = Vec::new();
         for (number, roles) in roles.iter().enumerate() {
-            let (address, clock) = (format!("127.0.0.1:{}", number + 1), Clock::paused());
+            let address = format!("127.0.0.1:{}", number + 1);
+            let clock = Clock::paused();
             clock.step(number as i64 * apart_ns);
             let own = Member::new(&format!("n{number}"), &address, roles.to_vec());
-            let (own, bucket) = (Member { state: State::Active, is_ready: true, ..own }, shared.reconnect());
+            let own = Member { state: State::Active, is_ready: true, ..own };
+            let bucket = shared.reconnect();
             let join = JoinAddresses::new(&["127.0.0.1:1".to_owned()], &own.name, &bucket).unwrap();
-            let (members, identity) = (Members::new(own, clock.clone()), Identity::new(&bucket, ""));
-            let (transport, registry) = (network.transport(&address), Registry::default());
+            let members = Members::new(own, clock.clone());
+            let identity = Identity::new(&bucket, "");
+            let transport = network.transport(&address);
+            let registry = Registry::default();
             let gossip = Gossip::new(members.clone(), transport, bucket.clone(), identity, join, &registry);
             network.serve(&address, OPERATION, gossip.clone());
             gossip.join().await.unwrap();
@@ -96,7 +102,8 @@ impl Node {
 async fn a_step_ends_ownership_at_once_and_its_correction_brings_it_back() {
     for (count, step_ns, text) in [(3, 10 * MINUTE_NS, "10m0s ahead of"), (2, -MINUTE_NS, "1m0s behind")] {
         let cluster = Cluster::start(&vec![Role::ALL; count]).await;
-        let (all, node) = (cluster.owners(Role::Ruler), &cluster.0[0]);
+        let all = cluster.owners(Role::Ruler);
+        let node = &cluster.0[0];
         node.clock.step(step_ns);
         assert!((0..30).all(|work| !node.members.owns(Role::Ruler, &work.to_string())));
         cluster.pass(3, || assert_eq!(cluster.unready(), [0])).await;

@@ -40,15 +40,17 @@ impl Cluster {
     }
 
     async fn add(&mut self) {
-        let (name, address) =
-            (format!("n{}", self.nodes.len()), format!("127.0.0.1:{}", self.nodes.len() + 1));
-        let (bucket, clock) = (self.objects.reconnect(), Clock::paused());
+        let name = format!("n{}", self.nodes.len());
+        let address = format!("127.0.0.1:{}", self.nodes.len() + 1);
+        let bucket = self.objects.reconnect();
+        let clock = Clock::paused();
         clock.step(self.nodes.first().map_or(0, |first| first.clock.now_ns() - clock.now_ns()));
         bucket.set_clock(clock.clone());
         bucket.set_other_servers(|| OtherServers::Announcing);
         let own = Member { state: State::Active, ..Member::new(&name, &address, Role::ALL.to_vec()) };
         let join = JoinAddresses::new(&["127.0.0.1:1".to_owned()], &own.name, &bucket).unwrap();
-        let (members, identity) = (Members::new(own, clock.clone()), Identity::new(&bucket, ""));
+        let members = Members::new(own, clock.clone());
+        let identity = Identity::new(&bucket, "");
         let transport = self.network.transport(&address);
         let gossip = Gossip::new(members, transport, bucket.clone(), identity, join, &Registry::default());
         gossip.count_changes();
@@ -74,7 +76,8 @@ impl Cluster {
 
     /// Time until a follower on the first node has seen `count` objects in `folder`. It is up to date before `change`.
     async fn delay(&self, folder: &str, count: usize, change: impl Future<Output = ()>) -> Duration {
-        let (part, mut cursor) = (self.nodes[0].bucket.with_prefix(folder).unwrap(), ChangeCursor::default());
+        let part = self.nodes[0].bucket.with_prefix(folder).unwrap();
+        let mut cursor = ChangeCursor::default();
         while part.may_have_changed(&mut cursor).await {
             assert!(self.nodes[0].count(folder).await < count);
         }

@@ -62,13 +62,16 @@ impl World {
     }
 
     fn setup(&self, name: &'static str, port: u16, join: &[u16]) -> Setup {
-        let (join, disk) = (join.iter().copied().map(address).collect(), tempfile::tempdir().unwrap());
-        let (store, bucket) = (KvStoreConfig::default(), self.bucket.reconnect());
+        let join = join.iter().copied().map(address).collect();
+        let disk = tempfile::tempdir().unwrap();
+        let store = KvStoreConfig::default();
+        let bucket = self.bucket.reconnect();
         Setup { name, port, join, store, key: "first", release: PREVIOUS_RELEASE, bucket, disk }
     }
 
     async fn start(&self, setup: &Setup) -> Result<Process> {
-        let (bucket, address) = (&setup.bucket, address(setup.port));
+        let bucket = &setup.bucket;
+        let address = address(setup.port);
         let own = Member {
             incarnation: self.starts.fetch_add(1, Ordering::Relaxed),
             format: Some(format_of(setup.release)),
@@ -81,7 +84,8 @@ impl World {
         )?;
         let identity =
             Identity::new(bucket, "").with_keys(vec![setup.key.to_owned()]).with_home(setup.disk.path());
-        let (members, transport) = (Members::new(own, Clock::manual(0)), self.network.transport(&address));
+        let members = Members::new(own, Clock::manual(0));
+        let transport = self.network.transport(&address);
         let gossip = Gossip::new(members, transport, bucket.clone(), identity, join, &Registry::default());
         self.network.serve(&address, OPERATION, gossip.clone());
         gossip.join().await.inspect_err(|_| self.network.remove(&address))?;
@@ -108,8 +112,8 @@ impl World {
     }
 
     async fn single_server(&self) -> Result<Arc<SingleServerClaim>> {
-        let (members, bucket) =
-            (Members::new(Member::new("single", "", Vec::new()), Clock::System), self.bucket.reconnect());
+        let members = Members::new(Member::new("single", "", Vec::new()), Clock::System);
+        let bucket = self.bucket.reconnect();
         SingleServerClaim::open(&bucket, &members, "", InstallationRecord::open(&bucket).await).await
     }
 
@@ -135,8 +139,11 @@ impl World {
 #[tokio::test(start_paused = true)]
 async fn running_nodes_put_a_lost_id_back_and_every_status_tells() {
     let world = World::new();
-    let (a, b) = (world.setup("a", 1, &[1]), world.setup("b", 2, &[1]));
-    let (_a, b, id) = (world.run(&a).await, world.run(&b).await, world.id().await);
+    let a = world.setup("a", 1, &[1]);
+    let b = world.setup("b", 2, &[1]);
+    let _a = world.run(&a).await;
+    let b = world.run(&b).await;
+    let id = world.id().await;
     sleep(Duration::from_secs(100)).await;
     assert_eq!(b.gossip.notices().await.notes(Clock::System.now_ns()), [""; 0]);
     world.bucket.delete(ID).await.unwrap();
@@ -153,8 +160,10 @@ async fn running_nodes_put_a_lost_id_back_and_every_status_tells() {
 #[tokio::test(start_paused = true)]
 async fn the_keeper_is_an_ingester_if_there_is_one() {
     let world = World::new();
-    let (a, b) = (world.setup("a", 1, &[1]), world.setup("b", 2, &[1]));
-    let (a, b) = (world.run(&a).await, world.run(&b).await);
+    let a = world.setup("a", 1, &[1]);
+    let b = world.setup("b", 2, &[1]);
+    let a = world.run(&a).await;
+    let b = world.run(&b).await;
     assert_eq!(a.gossip.keeper().as_deref(), Some("a"));
     a.gossip.members.update_own(|own| own.roles = vec![Role::Querier]);
     assert_eq!(a.gossip.keeper().as_deref(), Some("b"));
@@ -166,7 +175,8 @@ async fn the_keeper_is_an_ingester_if_there_is_one() {
 async fn a_starting_node_does_not_replace_a_lost_id() {
     let world = World::new();
     let a = world.setup("a", 1, &[1, 9]);
-    let (first, id) = (world.run(&a).await, world.id().await);
+    let first = world.run(&a).await;
+    let id = world.id().await;
 
     world.bucket.delete(ID).await.unwrap();
     drop(world.start_at_once(&world.setup("b", 2, &[9])).await);
@@ -185,7 +195,8 @@ async fn a_starting_node_does_not_replace_a_lost_id() {
 #[tokio::test(start_paused = true)]
 async fn another_bucket_of_the_same_name_does_not_get_the_id() {
     let world = World::new();
-    let (a, mut b) = (world.setup("a", 1, &[1]), world.setup("b", 2, &[1]));
+    let a = world.setup("a", 1, &[1]);
+    let mut b = world.setup("b", 2, &[1]);
     let _a = world.run(&a).await;
     drop(world.run(&b).await);
     b.bucket = Bucket::memory();
@@ -198,7 +209,8 @@ async fn another_bucket_of_the_same_name_does_not_get_the_id() {
 async fn a_replaced_id_is_a_problem_until_it_is_deleted() {
     let world = World::new();
     let a = world.setup("a", 1, &[1]);
-    let (a, id) = (world.run(&a).await, world.id().await);
+    let a = world.run(&a).await;
+    let id = world.id().await;
     world.expire_all().await;
     Identity::new(&world.bucket, "").complete(&world.bucket).await.unwrap();
     sleep(Duration::from_secs(61)).await;
@@ -254,7 +266,8 @@ async fn a_node_that_joined_without_its_bucket_stops_if_that_is_another_one() {
 #[tokio::test(start_paused = true)]
 async fn a_second_cluster_and_a_single_server_are_refused() {
     let world = World::new();
-    let (a, _b) = (world.run(&world.setup("a", 1, &[1])).await, world.run(&world.setup("b", 2, &[1])).await);
+    let a = world.run(&world.setup("a", 1, &[1])).await;
+    let _b = world.run(&world.setup("b", 2, &[1])).await;
     sleep(Duration::from_secs(10)).await;
     let second = [("a", 11), ("b", 12), ("c", 13)]
         .map(|(name, port)| Setup { key: "second", ..world.setup(name, port, &[11, 12, 13]) });
@@ -324,7 +337,8 @@ async fn a_second_cluster_that_started_without_the_bucket_stops() {
 async fn two_running_clusters_both_say_so() {
     let world = World::new();
     let first = [world.setup("a", 1, &[1]), world.setup("b", 2, &[1])];
-    let (_a, b) = (world.run(&first[0]).await, world.run(&first[1]).await);
+    let _a = world.run(&first[0]).await;
+    let b = world.run(&first[1]).await;
     first.iter().for_each(|setup| setup.bucket.set_connection(Connection::Refuses));
     let process = world.run(&Setup { key: "second", ..world.setup("a", 11, &[11]) }).await;
     first.iter().for_each(|setup| setup.bucket.set_connection(Connection::Works));
@@ -343,7 +357,8 @@ async fn two_running_clusters_both_say_so() {
 async fn both_sides_of_a_partition_say_so_and_remember_each_other() {
     let world = World::new();
     let setups = [world.setup("a", 1, &[1]), world.setup("b", 2, &[1])];
-    let (a, b) = (world.run(&setups[0]).await, world.run(&setups[1]).await);
+    let a = world.run(&setups[0]).await;
+    let b = world.run(&setups[1]).await;
     let set_fault = |fault| {
         world.network.set_fault(&address(1), &address(2), fault);
         world.network.set_fault(&address(2), &address(1), fault);

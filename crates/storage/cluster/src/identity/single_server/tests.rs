@@ -23,7 +23,8 @@ async fn start(bucket: &Bucket, number: u64, disk: &str) -> Result<Server> {
         disk: disk.into(),
         ..Member::new(&format!("server-{number}"), "", Vec::new())
     };
-    let (members, record) = (Members::new(own, Clock::System), InstallationRecord::open(bucket).await);
+    let members = Members::new(own, Clock::System);
+    let record = InstallationRecord::open(bucket).await;
     let claim = SingleServerClaim::open(bucket, &members, "", record).await?;
     let kept = claim.clone();
     Ok(Server { claim, running: tokio::spawn(async move { kept.run().await }) })
@@ -39,7 +40,8 @@ async fn the_later_of_two_servers_stops_and_never_deletes() {
     ];
     for (disk, connection) in ways {
         for delay_s in [1, 7, 19, 20, 21, 61, 4000] {
-            let (bucket, case) = (Bucket::memory(), format!("{disk} {connection:?} {delay_s}"));
+            let bucket = Bucket::memory();
+            let case = format!("{disk} {connection:?} {delay_s}");
             let first = start(&bucket, 1, "first").await.unwrap();
             sleep(Duration::from_secs(delay_s)).await;
             let of_second = bucket.reconnect();
@@ -74,8 +76,8 @@ async fn the_later_of_two_servers_stops_and_never_deletes() {
 #[tokio::test(start_paused = true)]
 async fn of_two_servers_that_start_together_one_stays() {
     let bucket = Bucket::memory();
-    let (first, second) =
-        (start(&bucket, 1, "a").await.unwrap(), start(&bucket.reconnect(), 2, "b").await.unwrap());
+    let first = start(&bucket, 1, "a").await.unwrap();
+    let second = start(&bucket.reconnect(), 2, "b").await.unwrap();
     sleep(Duration::from_secs(60)).await;
     assert_eq!([first.running.is_finished(), second.running.is_finished()], [false, true]);
 }
@@ -86,7 +88,8 @@ async fn a_successor_keeps_the_id_and_waits_only_for_a_server_that_may_be_runnin
         let bucket = Bucket::memory();
         let first = start(&bucket, 1, "first").await.unwrap();
         sleep(Duration::from_secs(5)).await;
-        let (claim, started) = (first.claim.clone(), Instant::now());
+        let claim = first.claim.clone();
+        let started = Instant::now();
         drop(first);
         if !is_killed {
             claim.withdraw().await;
@@ -101,7 +104,8 @@ async fn a_successor_keeps_the_id_and_waits_only_for_a_server_that_may_be_runnin
 
 #[tokio::test(start_paused = true)]
 async fn a_server_starts_without_the_bucket() {
-    let (bucket, started) = (Bucket::memory(), Instant::now());
+    let bucket = Bucket::memory();
+    let started = Instant::now();
     bucket.set_connection(Connection::Hangs);
     let server = start(&bucket, 1, "a").await.unwrap();
     assert_eq!((started.elapsed().as_secs(), server.claim.is_undisputed()), (3, false));

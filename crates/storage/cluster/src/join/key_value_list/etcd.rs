@@ -71,12 +71,14 @@ impl Etcd {
             }
         };
         let servers = config.endpoints.iter().map(url).collect();
-        let (username, password) = (config.username.clone(), config.password.reveal().to_owned());
+        let username = config.username.clone();
+        let password = config.password.reveal().to_owned();
         Ok(Self { servers, username, password, http })
     }
 
     async fn call<T: Message + Default>(&self, method: &str, first: &[u8], second: &[u8]) -> Result<T> {
-        let (request, mut failures) = (frame(first, second), Vec::new());
+        let request = frame(first, second);
+        let mut failures = Vec::new();
         for server in &self.servers {
             let answer =
                 async { self.send(server, method, request.clone(), self.token(server).await?).await };

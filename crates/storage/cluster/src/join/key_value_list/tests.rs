@@ -16,7 +16,8 @@ async fn check_list(config: &KvStoreConfig) {
         let list = KeyValueList::open(config, &name.into(), Clock::System).unwrap().unwrap();
         KeyValueList { clock: clock.clone(), ..list }
     };
-    let (a, b) = (list("a"), list("b"));
+    let a = list("a");
+    let b = list("b");
     assert!(a.update("a:1").await.unwrap().is_empty());
     assert_eq!(b.update("b:1").await.unwrap(), ["a:1"]);
     assert!(a.update("a:1").await.unwrap().is_empty(), "it looks again after a minute only");
@@ -45,7 +46,8 @@ async fn check_etcd(scheme: &str, options: &[String], client: EtcdConfig) {
     let dir = tempfile::tempdir().unwrap();
     let [client_address, peer_address] =
         testkit::free_ports().unwrap().map(|port| format!("127.0.0.1:{port}"));
-    let (clients, peers) = (format!("{scheme}://{client_address}"), format!("http://{peer_address}"));
+    let clients = format!("{scheme}://{client_address}");
+    let peers = format!("http://{peer_address}");
     let mut command = Command::new("etcd");
     command.arg("--data-dir").arg(dir.path()).args(options).stdout(Stdio::null()).stderr(Stdio::null());
     command.args(["--listen-client-urls", &clients, "--advertise-client-urls", &clients]);

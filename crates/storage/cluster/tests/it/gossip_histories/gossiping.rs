@@ -46,8 +46,10 @@ impl Gossiping {
         let own_address = own.address.clone();
         bucket.set_clock(clock.clone());
         let join = JoinAddresses::new(&Vec::from_iter((0..count).map(address)), &own.name, &bucket)?;
-        let (members, identity) = (Members::new(own, clock.clone()), Identity::new(&bucket, ""));
-        let (transport, registry) = (network.transport(&own_address), Registry::default());
+        let members = Members::new(own, clock.clone());
+        let identity = Identity::new(&bucket, "");
+        let transport = network.transport(&own_address);
+        let registry = Registry::default();
         let gossip = Gossip::new(members.clone(), transport, bucket.clone(), identity, join, &registry);
         network.serve(&own_address, OPERATION, gossip.clone());
         let node = Self { members, bucket, gossip, network: network.clone(), tasks: JoinSet::new() };

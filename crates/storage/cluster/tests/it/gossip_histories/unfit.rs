@@ -66,7 +66,8 @@ impl Deployment {
             process: None,
         };
         let machines = (0..3 + random.below(3)).map(machine).collect();
-        let (network, bucket) = (MemoryNetwork::default(), Bucket::memory());
+        let network = MemoryNetwork::default();
+        let bucket = Bucket::memory();
         let mut deployment = Self { random, network, bucket, machines, starts: 0, told: Vec::new() };
         for number in 0..deployment.machines.len() {
             deployment.start_node(number).await;
@@ -124,7 +125,8 @@ impl Deployment {
     }
 
     async fn fault(&mut self) -> Result<(), String> {
-        let (all, before) = (0..self.machines.len(), self.ownership());
+        let all = 0..self.machines.len();
+        let before = self.ownership();
         let one = self.random.below(all.end as u64) as usize;
         let ahead_ns = STEPS_NS[self.random.below(STEPS_NS.len() as u64) as usize];
         let connection = [Connection::Refuses, Connection::Hangs][self.random.below(2) as usize];
@@ -193,8 +195,8 @@ impl Deployment {
     async fn settle(&self) -> Result<(), String> {
         self.pass(SETTLING, Self::check_rulers).await?;
         for (role, work, owners) in self.ownership() {
-            let (all, fit) =
-                (self.running_with(role, |_| true), self.running_with(role, |number| self.is_fit(number)));
+            let all = self.running_with(role, |_| true);
+            let fit = self.running_with(role, |number| self.is_fit(number));
             let allowed = if fit.is_empty() { all } else { fit };
             let is_right = match owners[..] {
                 [] => allowed.is_empty(),

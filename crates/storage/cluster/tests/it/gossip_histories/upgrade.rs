@@ -100,7 +100,8 @@ impl Deployment {
         let started = async {
             let mut node =
                 Gossiping::join(own, NODES, &self.network, self.bucket.reconnect(), &self.clock).await?;
-            let (directory, registry) = (self.directories[number].path(), Registry::default());
+            let directory = self.directories[number].path();
+            let registry = Registry::default();
             let format = FormatVersion::open(&node.bucket, &node.members, directory, &registry).await?;
             let followed = format.clone();
             node.spawn(async move { drop(followed.run().await) });

@@ -81,7 +81,8 @@ impl Cluster {
         let bucket = Bucket::memory();
         let names: Vec<String> = (0..count).map(|number| format!("node-{number}")).collect();
         let node = |name: &String| {
-            let (dir, members) = (tempfile::tempdir().unwrap(), Members::new(member(name), Clock::manual(0)));
+            let dir = tempfile::tempdir().unwrap();
+            let members = Members::new(member(name), Clock::manual(0));
             Machine { name: name.clone(), bucket: connect(&bucket, dir.path()), dir, members, process: None }
         };
         let mut cluster = Self {
@@ -106,7 +107,8 @@ impl Cluster {
         config.query_range.cache_results = self.caches_results;
         config.tuning.count_piece = ByteSize(3000);
         let limits = Limits { per_stream_rate_limit_burst: ByteSize(1 << 40), ..Limits::default() }.fixed();
-        let (bucket, clock) = (node.bucket.clone(), self.clock.clone());
+        let bucket = node.bucket.clone();
+        let clock = self.clock.clone();
         let shared =
             SharedResources::new(Arc::new(config), bucket, limits, clock, Registry::default(), POOL.clone());
         let store = loop {
@@ -193,7 +195,8 @@ impl Cluster {
     }
 
     pub async fn query(&self, number: usize, selection: Selection) -> (Vec<String>, Vec<String>) {
-        let (partial, direction) = (PartialResponse::default(), selection.direction);
+        let partial = PartialResponse::default();
+        let direction = selection.direction;
         let selection = Selection { completeness: partial.completeness(), ..selection };
         let runs: Vec<Run> = self.process(number).store.select(selection).try_collect().await.unwrap();
         let rows = runs.iter().flat_map(|run| run.rows.rows());

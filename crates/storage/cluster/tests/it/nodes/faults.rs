@@ -41,7 +41,8 @@ impl History {
     }
 
     async fn push(&mut self) {
-        let (node, app) = (self.node(), ["a", "b", "c"][self.random.below(3)]);
+        let node = self.node();
+        let app = ["a", "b", "c"][self.random.below(3)];
         self.pushed += 1;
         let text = format!("row {}", self.pushed);
         let rows = [(self.pushed, text.as_str())];
@@ -104,7 +105,8 @@ impl History {
             11 => self.change_node().await,
             12 => self.take_over().await,
             13 => {
-                let (from, to) = (self.node(), self.node());
+                let from = self.node();
+                let to = self.node();
                 let fault = [None, None, Some(Fault::Refuses)][self.random.below(3)];
                 // With a dead node, a further fault may be more than the cluster promises to survive.
                 if from != to {

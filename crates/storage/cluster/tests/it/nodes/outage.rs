@@ -52,7 +52,8 @@ async fn assert_complete(cluster: &Cluster, number: usize, texts: &[&str]) {
     assert_eq!(warnings, [""; 0]);
     assert_eq!(found, texts);
     // These fail if anything is reported.
-    let (store, selection) = (&cluster.process(number).store, selection(Direction::Forward));
+    let store = &cluster.process(number).store;
+    let selection = selection(Direction::Forward);
     assert_eq!(store.streams(selection.stream_query()).await.unwrap().len(), 1);
     assert_eq!(store.label_values(selection.stream_query(), "app").await.unwrap(), ["a"]);
     assert_eq!(store.estimate(selection).await.unwrap().streams, 1);
@@ -76,7 +77,8 @@ async fn entry_and_block_of_a_dead_writer_come_from_another_node() {
     cluster.flush(0).await;
     wait_for_block(&cluster, 1).await;
     cluster.fail(0, 2, Some(Fault::Refuses));
-    let (handoff, follower) = (cluster.process(0).joined.handoff(), &cluster.process(1).store);
+    let handoff = cluster.process(0).joined.handoff();
+    let follower = &cluster.process(1).store;
     tokio::select! {
         () = handoff.run() => {}
         () = wait_until(async || follower.logs().catalogue_entry == 1) => {}
@@ -117,7 +119,8 @@ async fn the_others_confirm_the_catalogue_of_a_node_that_starts_in_an_outage() {
     assert_complete(&cluster, 2, &["flushed"]).await;
     cluster.fail(1, 0, Some(Fault::Refuses));
     assert_eq!(cluster.texts(1).await.1.len(), 1, "two of three tell no entry");
-    let (handoff, store) = (cluster.process(2).joined.handoff(), &cluster.process(2).store);
+    let handoff = cluster.process(2).joined.handoff();
+    let store = &cluster.process(2).store;
     tokio::select! {
         () = handoff.run() => {}
         () = wait_until(async || store.logs().catalogue_entry == 1) => {}
@@ -153,7 +156,8 @@ async fn only_ranges_with_an_unreadable_block_are_reported() {
         matches!(&warnings[..], [text] if text.contains("some blocks of this time range")),
         "{warnings:?}"
     );
-    let (store, all) = (&cluster.process(0).store, selection(Direction::Forward));
+    let store = &cluster.process(0).store;
+    let all = selection(Direction::Forward);
     let errors = [
         store.streams(all.stream_query()).await.map(drop),
         store.label_names(all.stream_query()).await.map(drop),

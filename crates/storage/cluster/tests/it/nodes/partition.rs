@@ -73,8 +73,10 @@ async fn the_first_row_of_an_ingester_that_was_never_reached_gives_a_warning() {
 
 /// The doubts of a node, which must be the same for rows and for streams, and must not fail the read of a rule.
 async fn doubts(cluster: &Cluster, number: usize) -> String {
-    let (store, of_rule) = (&cluster.process(number).store, selection(Direction::Forward));
-    let (rows, streams) = (PartialResponse::default(), PartialResponse::default());
+    let store = &cluster.process(number).store;
+    let of_rule = selection(Direction::Forward);
+    let rows = PartialResponse::default();
+    let streams = PartialResponse::default();
     let reporting_to =
         |partial: &PartialResponse| Selection { completeness: partial.completeness(), ..of_rule.clone() };
     for selection in [of_rule.clone(), reporting_to(&rows)] {

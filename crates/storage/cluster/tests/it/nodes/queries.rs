@@ -93,7 +93,8 @@ async fn queriers_share_the_counting_of_a_long_time() {
     let mut cluster = Cluster::start(3, 3).await;
     let text = "x".repeat(1000);
     for number in 0..10 * HOURS {
-        let (ts_ns, text) = (number * HOUR_NS / 10 + 1, format!("{number} {text}"));
+        let ts_ns = number * HOUR_NS / 10 + 1;
+        let text = format!("{number} {text}");
         cluster.push_to(1, ["a", "b"][number as usize % 2], &[(ts_ns, text.as_str())]).await;
         if number % 10 == 9 {
             cluster.flush(1).await;
@@ -292,7 +293,8 @@ async fn replaced_blocks_outlive_running_queries_although_their_tombstones_look_
 #[tokio::test(flavor = "multi_thread")]
 async fn other_nodes_search_text_and_metadata() {
     let cluster = Cluster::start(3, 1).await;
-    let (padding, mut expected) = ("x".repeat(1000), Vec::new());
+    let padding = "x".repeat(1000);
+    let mut expected = Vec::new();
     for ts_ns in 1..=600 {
         let text = format!("{ts_ns} {} {padding}", if ts_ns % 50 == 0 { "Timeout" } else { "fine" });
         cluster.push_to(1, "a", &[(ts_ns, text.as_str())]).await;

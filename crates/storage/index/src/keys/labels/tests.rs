@@ -20,7 +20,8 @@ fn summary_of(blocks: &[BlockLabels]) -> Vec<u8> {
 
 fn find(bytes: &[u8], name: Option<&str>, wanted: &[u32]) -> (BTreeSet<String>, Vec<u32>) {
     LabelSummary::check(bytes).unwrap();
-    let (mut texts, set) = (BTreeSet::new(), wanted.iter().copied().collect());
+    let mut texts = BTreeSet::new();
+    let set = wanted.iter().copied().collect();
     let others =
         LabelSummary::open(bytes).unwrap().find(name, &set, |text| _ = texts.insert(text.to_owned()));
     (texts, wanted.iter().copied().filter(|number| others.contains(*number)).collect())
@@ -40,7 +41,8 @@ proptest! {
             any::<bool>(),
         ), 0..12), 1..4),
     ) {
-        let (mut writer, mut kept) = (SummaryWriter::default(), Vec::new());
+        let mut writer = SummaryWriter::default();
+        let mut kept = Vec::new();
         for input in &inputs {
             let number = |(labels, is_kept, is_wanted): &(BlockLabels, bool, bool)| {
                 kept.extend(is_kept.then(|| (labels.clone(), *is_wanted)));

@@ -64,7 +64,8 @@ impl FieldBounds {
             let start = bytes.len();
             for UnitRange { unit, min, max } in ranges {
                 // The bounds are rounded outwards to `f32`, so that they still contain all values.
-                let (min, max) = (-rounded_up(-*min), rounded_up(*max));
+                let min = -rounded_up(-*min);
+                let max = rounded_up(*max);
                 Record { formats: *formats, name: name.as_bytes(), unit, min, max }.put(&mut bytes);
             }
             if bytes.len() > BYTES_MAX || is_metadata(name.as_bytes()) {
@@ -78,7 +79,8 @@ impl FieldBounds {
     pub fn of_durations(durations_ns: &[i64]) -> Self {
         let mut bytes = Vec::new();
         if let (Some(min), Some(max)) = (durations_ns.iter().min(), durations_ns.iter().max()) {
-            let (min, max) = ((*min as f32).next_down(), (*max as f32).next_up());
+            let min = (*min as f32).next_down();
+            let max = (*max as f32).next_up();
             Record { formats: 0, name: SPAN_DURATION, unit: b"ns", min, max }.put(&mut bytes);
         }
         Self(bytes.into())
@@ -109,7 +111,8 @@ impl FieldBounds {
             LineFormat::JsonAndLogfmt => JSON_AND_LOGFMT,
             LineFormat::Pattern(_) | LineFormat::Regexp(_) => return false,
         };
-        let (mut input, mut has_record) = (self.bytes(), false);
+        let mut input = self.bytes();
+        let mut has_record = false;
         while !input.is_empty() {
             let Some(record) = Record::take(&mut input) else { return false };
             if record.formats & format != 0 && record.name == filter.field.name.as_bytes() {
@@ -135,14 +138,16 @@ impl<'b> Record<'b> {
 
     fn take(input: &mut &'b [u8]) -> Option<Self> {
         let formats = *input.split_off_first()?;
-        let (name, unit) = (varint::take_bytes(input)?, varint::take_bytes(input)?);
+        let name = varint::take_bytes(input)?;
+        let unit = varint::take_bytes(input)?;
         let mut float = || input.split_off(..size_of::<f32>())?.try_into().ok().map(f32::from_le_bytes);
         Some(Self { formats, name, unit, min: float()?, max: float()? })
     }
 
     /// Converts the bounds with `reader`. Returns `None` if the reader may not accept one of the values as a number.
     fn read(&self, reader: &NumberReader) -> Option<RangeInclusive<f64>> {
-        let (min, max) = (f64::from(self.min), f64::from(self.max));
+        let min = f64::from(self.min);
+        let max = f64::from(self.max);
         // A reader may round `1.5h` and `1.50h` differently, but it converts whole numbers exactly.
         let (min, max) = if self.unit.is_empty() { (min, max) } else { (min.floor(), max.ceil()) };
         let read = |number: f64| (reader.read)(&[number.to_string().as_bytes(), self.unit].concat());

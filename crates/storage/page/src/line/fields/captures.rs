@@ -195,7 +195,8 @@ impl<'p> CaptureProjector<'p, '_> {
     fn segments(&self, elements: &Elements<'_>, ranges: &PieceRanges) -> Option<Vec<Segment<'p>>> {
         let mut pieces = self.pieces.clone();
         let mut segments = SegmentBuilder::default();
-        let (mut at, end) = (0, ranges.last().map_or(0, |last| last.end));
+        let mut at = 0;
+        let end = ranges.last().map_or(0, |last| last.end);
         while at < end {
             let group = elements.group(at);
             let element = elements.get(at)?;
@@ -211,7 +212,8 @@ impl<'p> CaptureProjector<'p, '_> {
                 }
             } else {
                 for number in overlapping {
-                    let (range, piece) = (&ranges[number], pieces.get(number)?);
+                    let range = &ranges[number];
+                    let piece = pieces.get(number)?;
                     let is_inside = group.start <= range.start && range.end <= group.end;
                     match piece.kind {
                         PieceKind::Text(_) if !element.is_nested => segments.add_element(element),

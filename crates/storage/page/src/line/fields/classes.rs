@@ -97,7 +97,8 @@ impl Reader<'_> {
                 if *entry_count as usize <= selected_count
                     && (*entry_count <= COMPARED_ENTRIES_MAX || tester.field.comparisons.is_none()) =>
             {
-                let (words, lengths) = (self.streams.get(*words)?, self.streams.get(*lengths)?.bytes);
+                let words = self.streams.get(*words)?;
+                let lengths = self.streams.get(*lengths)?.bytes;
                 let entries = value_spans(lengths, &words, *entry_count as usize)?;
                 let texts = entries.iter().map(|entry| entry.bytes_in(words.section));
                 let ValueIds { ids, firsts } = number_classes(&tester.classify_texts(texts));
@@ -158,7 +159,8 @@ fn classify_integers(
 ) -> Option<ValueClasses> {
     let classes = match positions.is_none().then(|| layout.narrow_planes(planes, count)).flatten() {
         Some(NarrowPlanes { low, high, limit }) => {
-            let (base, number_max) = (layout.base, layout.base.checked_add(limit as u64 - 1)?);
+            let base = layout.base;
+            let number_max = layout.base.checked_add(limit as u64 - 1)?;
             let of_both = move |(low, high): (&u8, &u8)| base + (u64::from(*low) | u64::from(*high) << 8);
             match high {
                 [] => tester.classify_numbers(low.iter().map(move |low| base + u64::from(*low)), number_max),

@@ -72,7 +72,8 @@ impl Reader<'_> {
                 }
             }
             ColumnEncoding::Dictionary { entry_count, coding, indexes, .. } => {
-                let (stored, entry_count) = (self.streams.get(*indexes)?.bytes, *entry_count as usize);
+                let stored = self.streams.get(*indexes)?.bytes;
+                let entry_count = *entry_count as usize;
                 match coding.as_bytes(stored, count) {
                     Some(bytes) => {
                         let key = |at: usize| bytes.get(at).map_or(0, |byte| u32::from(*byte));
@@ -261,7 +262,8 @@ fn number_few_combinations(
     let id_count = |column: &u32| columns.get(*column as usize).map_or(1, |ids| ids.firsts.len().max(1));
     // Each template that is its own equivalent gets a range of keys, one per combination of its values.
     // `first_keys` has the start of each range.
-    let (mut first_keys, mut end) = (Vec::<Option<u32>>::with_capacity(slot_columns.len()), 0usize);
+    let mut first_keys = Vec::<Option<u32>>::with_capacity(slot_columns.len());
+    let mut end = 0usize;
     for (slots, equivalent) in slot_columns.iter().zip(equivalents) {
         first_keys.push(equivalent.filter(|first| *first as usize == first_keys.len()).map(|_| end as u32));
         if let Some(Some(_)) = first_keys.last() {

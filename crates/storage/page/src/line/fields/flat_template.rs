@@ -90,7 +90,8 @@ impl<'s> FlatPart<'s> {
 
 /// Key that is equal for parts with the same text and columns, however the text is split.
 pub fn key(parts: &[FlatPart<'_>]) -> Vec<u8> {
-    let (mut key, mut text) = (Vec::new(), Vec::new());
+    let mut key = Vec::new();
+    let mut text = Vec::new();
     for part in parts {
         match part {
             FlatPart::Text(more) => text.extend_from_slice(more),

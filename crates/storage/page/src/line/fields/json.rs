@@ -74,7 +74,8 @@ impl<'a> JsonProjector<'a> {
         }
         self.segments.push(Segment::Replacement(b"{"));
         self.skip_blanks();
-        let (mut has_more, mut is_first) = (!self.cursor.take(b'}'), true);
+        let mut has_more = !self.cursor.take(b'}');
+        let mut is_first = true;
         while has_more {
             self.field(depth, &mut is_first)?;
             self.skip_blanks();
@@ -92,7 +93,8 @@ impl<'a> JsonProjector<'a> {
     /// true until a field of the object is added.
     fn field(&mut self, depth: usize, is_first: &mut bool) -> Option<()> {
         let start = self.cursor.position;
-        let (name_len, segments_len) = (self.label_name.len(), self.segments.len());
+        let name_len = self.label_name.len();
+        let segments_len = self.segments.len();
         let key = self.key()?;
         append_key(&mut self.label_name, key);
         self.skip_blanks();

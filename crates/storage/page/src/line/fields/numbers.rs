@@ -29,7 +29,9 @@ impl HeapSize for Numbers {
 
 impl Numbers {
     pub fn new(values: Vec<f64>) -> Self {
-        let (mut min, mut max, mut has_text) = (f64::INFINITY, f64::NEG_INFINITY, false);
+        let mut min = f64::INFINITY;
+        let mut max = f64::NEG_INFINITY;
+        let mut has_text = false;
         // Each comparison is one instruction, unlike `f64::min`, which must handle NaN.
         for value in values.iter().copied() {
             min = if value < min { value } else { min };
@@ -121,7 +123,8 @@ impl Reader<'_> {
             ColumnEncoding::Dictionary { entry_count, coding, indexes, lengths, words }
                 if positions.is_none_or(|positions| positions.len() >= *entry_count as usize) =>
             {
-                let (words, lengths) = (self.streams.get(*words)?, self.streams.get(*lengths)?.bytes);
+                let words = self.streams.get(*words)?;
+                let lengths = self.streams.get(*lengths)?.bytes;
                 let entries = value_spans(lengths, &words, *entry_count as usize)?;
                 let entries: Vec<f64> =
                     entries.iter().map(|entry| parse(entry.bytes_in(words.section))).collect();

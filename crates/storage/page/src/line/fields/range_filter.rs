@@ -37,7 +37,8 @@ impl RangeFilter {
     pub fn all_of(fields: &FieldProjection) -> impl Iterator<Item = Self> {
         fields.tested.iter().filter_map(|tested| {
             let comparisons = tested.comparisons.as_ref()?;
-            let (format, name) = (fields.format.clone(), tested.name.clone());
+            let format = fields.format.clone();
+            let name = tested.name.clone();
             let field = NumberField { format, name, reader: comparisons.reader };
             Some(Self { field, range: comparisons.required.clone()? })
         })
@@ -98,7 +99,8 @@ impl Reader<'_> {
 
     /// Rows that `filter` does not rule out. The result is meaningful only for `rows`.
     fn passing_rows(&self, filter: &RangeFilter, sources: &FieldSources, rows: &Bitmap) -> Result<Bitmap> {
-        let (row_count, reader) = (self.lines().table.rows as usize, &filter.field.reader);
+        let row_count = self.lines().table.rows as usize;
+        let reader = &filter.field.reader;
         let may_pass = |number: f64| !filter.rules_out(number, number);
         let mut passing = rows.to_empty();
         if rows.count() * SPARSE_ONE_IN < row_count {
@@ -120,7 +122,8 @@ impl Reader<'_> {
     }
 
     fn find_sources(&self, field: &NumberField) -> Result<FieldSources> {
-        let (table, literals) = (&self.lines().table, &self.lines().literals);
+        let table = &self.lines().table;
+        let literals = &self.lines().literals;
         let alphabets = self.streams.alphabets(table.columns.len())?.unwrap_or_default();
         let fields = FieldProjection::new(field.format.clone(), vec![field.name.clone()]);
         let mut two_formats = TwoFormatProjector::new(self);

@@ -74,7 +74,8 @@ pub fn project<'f>(
     fields: &'f FieldProjection,
 ) -> Result<Option<Vec<ProjectedTemplate<'f>>>> {
     let mut first_with_parts: HashMap<Vec<u8>, u32, foldhash::fast::RandomState> = HashMap::default();
-    let (mut budget, mut is_shortened) = (captures::PAGE_BUDGET, false);
+    let mut budget = captures::PAGE_BUDGET;
+    let mut is_shortened = false;
     let mut two_formats = TwoFormatProjector::new(reader);
     let mut templates = Vec::with_capacity(flat.len());
     for (id, flat) in (0u32..).zip(flat) {

@@ -112,7 +112,9 @@ fn pattern(expression: &str) -> LineFormat {
 /// Captures of `line` with these names, as `| pattern` finds them.
 fn captures<'t>(pattern: &LineFormat, line: &'t str, names: &[&str]) -> Vec<(String, &'t str)> {
     let LineFormat::Pattern(pieces) = pattern else { return Vec::new() };
-    let (mut rest, mut found, mut pieces) = (line, Vec::new(), pieces.iter().peekable());
+    let mut rest = line;
+    let mut found = Vec::new();
+    let mut pieces = pieces.iter().peekable();
     if let Some(PatternPiece::Text(text)) = pieces.peek() {
         let Some(tail) = rest.strip_prefix(std::str::from_utf8(text).unwrap()) else { return found };
         (rest, _) = (tail, pieces.next());
@@ -165,8 +167,10 @@ fn pattern_captures_are_projected() {
 fn requests() -> Vec<String> {
     (0..600)
         .map(|n| {
-            let (method, path) = (["GET", "POST"][n % 2], ["/", "/items?page", "/cart/a"][n / 2 % 3]);
-            let (user, status) = (["-", "ann", "bob-1"][n % 3], [200, 404, 500][n * 7 % 3]);
+            let method = ["GET", "POST"][n % 2];
+            let path = ["/", "/items?page", "/cart/a"][n / 2 % 3];
+            let user = ["-", "ann", "bob-1"][n % 3];
+            let status = [200, 404, 500][n * 7 % 3];
             let agent = ["curl/8.5", "Mozilla/5.0 (X11; Linux) K/1"][n % 2];
             format!(
                 r#"10.0.{}.{} - {user} [22/Nov/2026:04:{:02}:{:02} +0000] "{method} {path}/{n} HTTP/1.1" {status} {} "-" "{agent}""#,
@@ -306,7 +310,8 @@ proptest! {
         let names: Vec<&str> = wanted.iter().map(|at| all[*at]).collect();
         if let Some(pieces) = regex.pieces() {
             for (line, projected) in lines.iter().zip(project(&lines, LineFormat::Regexp(pieces), &names).unwrap_or_default()) {
-                let (whole, found) = (groups(&regex, line, &names), groups(&regex, &projected, &names));
+                let whole = groups(&regex, line, &names);
+                let found = groups(&regex, &projected, &names);
                 prop_assert_eq!(whole, found, "{:?}: {} as {}", regex, line, projected);
             }
         }
@@ -324,7 +329,10 @@ proptest! {
         wanted in prop::collection::vec(0usize..7, 0..3),
     ) {
         let lines = requests();
-        let (mut cuts, mut expression, mut at, mut names) = (cuts, String::new(), 0, Vec::new());
+        let mut cuts = cuts;
+        let mut expression = String::new();
+        let mut at = 0;
+        let mut names = Vec::new();
         cuts.sort_unstable();
         for (from, len) in cuts {
             if let Some(text) = lines[of].get(from..from + len).filter(|text| from > at && !text.contains(['<', '>'])) {
@@ -339,7 +347,8 @@ proptest! {
         let pattern = pattern(&expression);
         let names: Vec<&str> = wanted.iter().filter_map(|at| names.get(*at)).map(String::as_str).collect();
         for (line, projected) in lines.iter().zip(project(&lines, pattern.clone(), &names).unwrap_or_default()) {
-            let (whole, found) = (captures(&pattern, line, &names), captures(&pattern, &projected, &names));
+            let whole = captures(&pattern, line, &names);
+            let found = captures(&pattern, &projected, &names);
             prop_assert_eq!(whole, found, "{}: {} as {}", expression, line, projected);
         }
     }
@@ -408,7 +417,8 @@ fn count_distinct(lines: &[String], format: LineFormat, names: &[&str]) -> usize
 #[test]
 fn equal_lines_are_given_once() {
     let line = |n: usize| {
-        let (status, path) = ([200, 404, 500][n % 3], ["/a/1", "/b/2/c", "/"][n / 3 % 3]);
+        let status = [200, 404, 500][n % 3];
+        let path = ["/a/1", "/b/2/c", "/"][n / 3 % 3];
         let user = if n.is_multiple_of(2) { format!(r#","user":"u{}""#, n / 2 % 5) } else { String::new() };
         let ms = format!("{}.{}", n * n % 7, n % 4);
         format!(

@@ -43,7 +43,8 @@ impl<'r> TwoFormatProjector<'r> {
     /// Whether `| logfmt` may find a pair, that is, an `=` that follows white space with no quote in between. After a quote, `| logfmt`
     /// skips the rest of the word. Every field of an object begins with a quote, so the projected line has no pair either.
     fn may_have_pair(&mut self, template: &FlatTemplate) -> Result<bool> {
-        let (mut cursor, mut may_be_in_key) = (template.cursor(), true);
+        let mut cursor = template.cursor();
+        let mut may_be_in_key = true;
         loop {
             match cursor.peek() {
                 Next::End => return Ok(false),

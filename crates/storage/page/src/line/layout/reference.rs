@@ -115,7 +115,8 @@ impl TimeFormat {
     /// Returns a function that computes how many ticks a value is ahead of its row's timestamp, modulo the period. The offset comes from
     /// the time zone and the delay between a program and its collector, so it is nearly the same in all rows.
     pub fn offset(self) -> impl Fn(i64, u64) -> u64 {
-        let (tick_ns, period) = (self.tick_ns(), self.period());
+        let tick_ns = self.tick_ns();
+        let period = self.period();
         move |row_ns, ticks| {
             let row_ticks = row_ns as u64 / tick_ns % period;
             ticks.checked_sub(row_ticks).unwrap_or_else(|| period - row_ticks + ticks)
@@ -124,9 +125,11 @@ impl TimeFormat {
 
     /// Returns the inverse of [`TimeFormat::offset`]. Its result is below the period, whatever the offset is.
     pub fn ticks(self) -> impl Fn(i64, u64) -> u64 {
-        let (tick_ns, period) = (self.tick_ns(), self.period());
+        let tick_ns = self.tick_ns();
+        let period = self.period();
         move |row_ns, offset| {
-            let (row_ticks, offset) = (row_ns as u64 / tick_ns % period, offset.min(period - 1));
+            let row_ticks = row_ns as u64 / tick_ns % period;
+            let offset = offset.min(period - 1);
             offset.checked_sub(period - row_ticks).unwrap_or_else(|| row_ticks + offset)
         }
     }
@@ -138,10 +141,12 @@ impl TimeFormat {
             TimeStyle::Number { digits } => return write_digits(ticks, digits, out),
         };
         let day_ns = ticks * self.tick_ns();
-        let (seconds, fraction_ns) = ((day_ns / SECOND_NS as u64) as u32, day_ns % SECOND_NS as u64);
+        let seconds = (day_ns / SECOND_NS as u64) as u32;
+        let fraction_ns = day_ns % SECOND_NS as u64;
         let pair = |number: u32| [b'0' + (number / 10) as u8, b'0' + (number % 10) as u8];
-        let ([h0, h1], [m0, m1], [s0, s1]) =
-            (pair(seconds / 3600), pair(seconds / 60 % 60), pair(seconds % 60));
+        let [h0, h1] = pair(seconds / 3600);
+        let [m0, m1] = pair(seconds / 60 % 60);
+        let [s0, s1] = pair(seconds % 60);
         out.extend_from_slice(&[h0, h1, b':', m0, m1, b':', s0, s1]);
         if self.fraction_digits == 0 || is_trimmed && fraction_ns == 0 {
             return;

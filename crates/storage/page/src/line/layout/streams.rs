@@ -80,7 +80,10 @@ pub struct StreamLocation {
 
 /// Locates all streams of a page. Locations follow from classes and lengths, so they are not stored.
 pub fn locate_streams(headers: impl Iterator<Item = StreamHeader>) -> Vec<StreamLocation> {
-    let (mut words_end, mut packed_end, mut small_end, mut long_sections) = (0usize, 0usize, 0usize, 0);
+    let mut words_end = 0usize;
+    let mut packed_end = 0usize;
+    let mut small_end = 0usize;
+    let mut long_sections = 0;
     let locate = |StreamHeader { class, len }| {
         let (tag, end) = match class {
             StreamClass::Words => (WORDS_TAG, &mut words_end),

@@ -125,9 +125,11 @@ impl Assembler {
 
     /// Creates an assembler for a table without constant columns. A table's literals are contiguous, so they are shared instead of copied.
     fn with_shared_literals(table: &Table, literals: &Bytes) -> Self {
-        let (mut assembler, mut end) = (Self::default(), 0);
+        let mut assembler = Self::default();
+        let mut end = 0;
         for template in 0..table.templates.len() {
-            let (start, columns) = (end, table.templates.slots(template).iter().copied().chain([NO_COLUMN]));
+            let start = end;
+            let columns = table.templates.slots(template).iter().copied().chain([NO_COLUMN]);
             for (literal, column) in table.templates.literals(template).iter().zip(columns) {
                 assembler.steps.push(AssemblyStep { literal: Span { start: end, len: literal.len }, column });
                 end += literal.len;
@@ -265,7 +267,8 @@ fn alternate<T>(
 /// Copies `span` of `from` to position `at` of `to`, perhaps with more bytes after it. Returns the end of the copied span.
 #[inline(always)]
 fn copy(from: &[u8], span: Span, to: &mut [u8], at: usize) -> Option<usize> {
-    let (start, len) = (span.start as usize, span.len as usize);
+    let start = span.start as usize;
+    let len = span.len as usize;
     if len > SHORT_LEN || copy_fixed::<SHORT_LEN>(from, start, to, at).is_none() {
         copy_long(from.get(start..)?, len, to.get_mut(at..)?)?;
     }

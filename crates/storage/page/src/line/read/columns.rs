@@ -126,7 +126,8 @@ fn selected_value_spans(
     let sum = |lengths: &[u8]| lengths.iter().map(|len| u32::from(*len)).sum::<u32>();
     let has_byte_lengths =
         lengths.len() == count && lengths.is_ascii() && sum(lengths) as usize == words.bytes.len();
-    let (mut start, mut summed) = (words.start as u32, 0);
+    let mut start = words.start as u32;
+    let mut summed = 0;
     has_byte_lengths
         .then_some(positions)?
         .iter()

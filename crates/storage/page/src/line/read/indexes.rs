@@ -97,7 +97,8 @@ fn read_move_to_front(stored: &[u8], count: usize, width: u8) -> Option<Vec<u32>
     let (codes, escaped) = stored.split_at_checked(count)?;
     let escaped_count = codes.iter().filter(|code| **code == ESCAPE_CODE).count();
     let mut escaped = read_planes(escaped, escaped_count, width)?.into_iter();
-    let (mut list, mut next_new) = (MoveToFrontList::new(), 0);
+    let mut list = MoveToFrontList::new();
+    let mut next_new = 0;
     let mut indexes = Vec::with_capacity(count);
     for code in codes {
         let (index, place) = match *code {

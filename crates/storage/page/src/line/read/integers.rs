@@ -86,7 +86,8 @@ impl IntegerLayout {
     fn sum_deltas(&self, planes: &[u8], count: usize, positions: &[u32]) -> Vec<u64> {
         let mut higher = planes.chunks_exact(self.stored_count(count).max(1)).take(8);
         let lowest = higher.next().unwrap_or_default();
-        let (mut number, mut summed) = (self.base, 0);
+        let mut number = self.base;
+        let mut summed = 0;
         let number_at = |at: &u32| {
             let between = std::mem::replace(&mut summed, *at as usize)..*at as usize;
             let lowest = lowest.get(between.clone())?;
@@ -130,7 +131,8 @@ mod tests {
         ) {
             let layout = IntegerLayout { base, is_delta: true, plane_count, fixed_digits: 0 };
             let count = bytes.len() / usize::from(plane_count) + 1;
-            let (planes, positions) = (&bytes[..layout.planes_len(count)], Vec::from_iter(positions));
+            let planes = &bytes[..layout.planes_len(count)];
+            let positions = Vec::from_iter(positions);
             let all = layout.decode(planes, count);
             let expected: Vec<u64> = positions.iter().filter_map(|at| all.get(*at as usize).copied()).collect();
             prop_assert_eq!(layout.sum_deltas(planes, count, &positions), expected);

@@ -50,11 +50,12 @@ impl Reader<'_> {
         positions: Positions<'_>,
     ) -> Result<ColumnValues<'static>> {
         let selected = positions.map_or(count, <[u32]>::len);
-        let (mut bytes, mut spans) =
-            (Vec::with_capacity(selected * VALUE_BYTES + PADDING_BYTES), Vec::with_capacity(selected));
+        let mut bytes = Vec::with_capacity(selected * VALUE_BYTES + PADDING_BYTES);
+        let mut spans = Vec::with_capacity(selected);
         match source {
             Source::Time(format, offsets) => {
-                let (ts_ns, ticks_of) = (self.streams.body().row_times()?, format.ticks());
+                let ts_ns = self.streams.body().row_times()?;
+                let ticks_of = format.ticks();
                 let rows =
                     self.streams.get_or_decode(CacheKey::Indexes(rows.0), || self.read_rows(*rows, count))?;
                 let offsets = self
@@ -74,7 +75,8 @@ impl Reader<'_> {
                     self.streams.get_or_decode(CacheKey::Indexes(rows.0), || self.read_rows(*rows, count))?;
                 let rows = select(Cow::Borrowed(rows.as_slice()), positions);
                 let append = |value: Option<&[u8]>| {
-                    let (value, start) = (value.filter(|value| ID_LENS.contains(&value.len())), bytes.len());
+                    let value = value.filter(|value| ID_LENS.contains(&value.len()));
+                    let start = bytes.len();
                     bytes.extend_from_slice(value.ok_or_else(missing)?);
                     Ok(Span::new(start..bytes.len()))
                 };

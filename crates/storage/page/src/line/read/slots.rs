@@ -87,8 +87,8 @@ impl SlotProjection {
     /// never projected.
     pub fn new(table: &Table, is_projected: impl Fn(usize, usize) -> bool) -> Self {
         let slots_of = |template: usize| {
-            let (columns, is_projected) =
-                (table.templates.slots(template).iter().copied().enumerate(), &is_projected);
+            let columns = table.templates.slots(template).iter().copied().enumerate();
+            let is_projected = &is_projected;
             columns.map(move |(slot, column)| Slot { column, is_projected: is_projected(template, slot) })
         };
         let mut columns = vec![ColumnUsage::default(); table.columns.len()];
@@ -108,7 +108,8 @@ impl SlotProjection {
             usage.is_projected &= !matches!(column, Column { encoding: ColumnEncoding::Constant(_), .. });
         }
         let usage = |slot: &Slot| columns.get(slot.column as usize).copied().unwrap_or_default();
-        let (mut slots, mut shared_slots) = (SlotsByTemplate::default(), SlotsByTemplate::default());
+        let mut slots = SlotsByTemplate::default();
+        let mut shared_slots = SlotsByTemplate::default();
         for template in 0..table.templates.len() {
             slots.push(slots_of(template).filter(|slot| usage(slot).is_projected));
             shared_slots

@@ -101,7 +101,8 @@ impl TableReader<'_> {
     fn read_templates(&mut self, input: &mut &[u8]) -> Option<Templates> {
         let count = take_u32(input).filter(|count| *count as usize <= TEMPLATES_MAX)?;
         let mut templates = Templates::default();
-        let (mut slots, mut literals) = (Vec::new(), Vec::new());
+        let mut slots = Vec::new();
+        let mut literals = Vec::new();
         for _ in 0..count {
             // Each slot and each literal takes a byte of the input, which bounds the memory.
             let slot_count = take_u32(input).filter(|slots| *slots as usize <= input.len())?;
@@ -188,7 +189,9 @@ impl TableReader<'_> {
 }
 
 fn read_integer_layout(input: &mut &[u8]) -> Option<IntegerLayout> {
-    let (delta, plane_count, fixed_digits) = (take_byte(input)?, take_byte(input)?, take_byte(input)?);
+    let delta = take_byte(input)?;
+    let plane_count = take_byte(input)?;
+    let fixed_digits = take_byte(input)?;
     let base = varint::take(input)?;
     let is_valid = delta <= 1 && (1..=8).contains(&plane_count) && usize::from(fixed_digits) <= DIGITS_MAX;
     is_valid.then_some(IntegerLayout { base, is_delta: delta != 0, plane_count, fixed_digits })

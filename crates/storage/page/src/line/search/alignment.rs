@@ -69,7 +69,8 @@ impl<'i, 't, 's, 'a> Aligner<'i, 't, 's, 'a> {
         kind: MatchKind,
         any_of: &mut Vec<Conjunction>,
     ) -> Result<(), SearchStop> {
-        let (start, end) = (self.part.start, self.part.end);
+        let start = self.part.start;
+        let end = self.part.end;
         self.is_suffix = matches!(kind, MatchKind::Suffix | MatchKind::Exact);
         if matches!(kind, MatchKind::Prefix | MatchKind::Exact) {
             return self.align_literal(0, start, any_of);
@@ -111,7 +112,8 @@ impl<'i, 't, 's, 'a> Aligner<'i, 't, 's, 'a> {
 
     /// Positions in the needle, at or after `from`, at which the literal of `step` can start.
     fn starts_of_literal(&self, step: usize, from: usize) -> Vec<usize> {
-        let (literal, end) = (self.literal(step), self.part.end);
+        let literal = self.literal(step);
+        let end = self.part.end;
         match literal.first() {
             // The text ends here, so the part must too.
             None if self.is_last(step) => {
@@ -189,7 +191,8 @@ impl<'i, 't, 's, 'a> Aligner<'i, 't, 's, 'a> {
         at: usize,
         any_of: &mut Vec<Conjunction>,
     ) -> Result<(), SearchStop> {
-        let (rest, literal) = (self.rest(at), self.literal(step));
+        let rest = self.rest(at);
+        let literal = self.literal(step);
         if self.is_suffix && self.is_last(step) {
             return if literal == rest { self.add_alignment(any_of) } else { Ok(()) };
         }

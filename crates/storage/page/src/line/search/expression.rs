@@ -72,19 +72,22 @@ impl TableSearch<'_, '_, '_> {
         places: &AnchorPlaces,
         is_match: Matcher<'_>,
     ) -> Result<MatchSet, SearchStop> {
-        let (context, count) = (self.context, column.value_count as usize);
+        let context = self.context;
+        let count = column.value_count as usize;
         let streams = &context.reader.streams;
         match &column.encoding {
             _ if places.is_nowhere() => Ok(MatchSet::None),
             ColumnEncoding::Dictionary { entry_count, coding, indexes, lengths, words } => {
-                let (words, lengths) = (streams.get(*words)?, streams.get(*lengths)?.bytes);
+                let words = streams.get(*words)?;
+                let lengths = streams.get(*lengths)?.bytes;
                 let entry_count = *entry_count as usize;
                 let entries = context.evaluate_words(&words, lengths, entry_count, is_match)?;
                 let MatchSet::Some(entries) = entries else { return Ok(MatchSet::None) };
                 context.match_indexes(count, (*coding, *indexes), entry_count, &entries)
             }
             ColumnEncoding::Raw { lengths, words } if count <= RAW_VALUES_MAX => {
-                let (words, lengths) = (streams.get(*words)?, streams.get(*lengths)?.bytes);
+                let words = streams.get(*words)?;
+                let lengths = streams.get(*lengths)?.bytes;
                 context.evaluate_words(&words, lengths, count, is_match)
             }
             ColumnEncoding::Table(table) => {

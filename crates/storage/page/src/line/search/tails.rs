@@ -18,8 +18,10 @@ impl Reader<'_> {
         if anchor_of(word) != Some(0..word.len()) {
             return Ok(None);
         }
-        let (table, literals) = (&self.lines().table, &self.lines().literals);
-        let (places, finder) = (self.anchor_places(word)?, Finder::new(word));
+        let table = &self.lines().table;
+        let literals = &self.lines().literals;
+        let places = self.anchor_places(word)?;
+        let finder = Finder::new(word);
         // Finds the first part of a template that may contain `word`, or `usize::MAX` if none may. Literal
         // `n` is part `2n`, and slot `n` is part `2n + 1`.
         let first_part = |template: usize| {

@@ -114,14 +114,16 @@ impl<'s> TableSearch<'_, 's, '_> {
                 Ok(MatchSet::None)
             }
             ColumnEncoding::Dictionary { entry_count, coding, indexes, lengths, words } => {
-                let (words, lengths) = (streams.get(*words)?, streams.get(*lengths)?.bytes);
+                let words = streams.get(*words)?;
+                let lengths = streams.get(*lengths)?.bytes;
                 let entry_count = *entry_count as usize;
                 let entries = context.search_words(&words, lengths, entry_count, kind, part)?;
                 let MatchSet::Some(entries) = entries else { return Ok(MatchSet::None) };
                 context.match_indexes(count, (*coding, *indexes), entry_count, &entries)
             }
             ColumnEncoding::Raw { lengths, words } => {
-                let (words, lengths) = (streams.get(*words)?, streams.get(*lengths)?.bytes);
+                let words = streams.get(*words)?;
+                let lengths = streams.get(*lengths)?.bytes;
                 context.search_words(&words, lengths, count, kind, part)
             }
             ColumnEncoding::Fixed { value_len, words } => {
@@ -168,7 +170,8 @@ impl SearchContext<'_, '_> {
             return Ok(MatchSet::None);
         }
         self.charge(column.value_count as usize * 8)?;
-        let (values, finder) = (self.reader.read_column(column, None)?, Finder::new(part));
+        let values = self.reader.read_column(column, None)?;
+        let finder = Finder::new(part);
         if finder.find(&values.bytes).is_none() {
             return Ok(MatchSet::None);
         }
@@ -259,7 +262,8 @@ impl SearchContext<'_, '_> {
         }
         // Searches the concatenated values in one pass, and then finds the value that contains each occurrence.
         let mut matches = Bitmap::new(count);
-        let (mut at, mut value) = (first, 0);
+        let mut at = first;
+        let mut value = 0;
         loop {
             let start = (words.start + at) as u32;
             let rest = spans.get(value..).unwrap_or(&[]);

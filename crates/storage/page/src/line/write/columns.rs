@@ -57,7 +57,8 @@ impl Encoder<'_> {
 
     /// Adds the filter keys of all ids in `values`, which are stored in `column`.
     pub fn add_id_keys(&mut self, values: &[Span], column: &Column) {
-        let (streams, id_keys) = (&self.streams, &mut self.id_keys);
+        let streams = &self.streams;
+        let id_keys = &mut self.id_keys;
         match &column.encoding {
             ColumnEncoding::Constant(value) => id_keys.add_distinct_ids(value),
             ColumnEncoding::Hex { digits, .. } if *digits as usize >= ID_BYTES_MIN => {
@@ -169,7 +170,8 @@ impl Encoder<'_> {
         if values.len() < NAME_PARTS_VALUES_MIN || !values.iter().take(PROBE_VALUES).any(has_separator) {
             return None;
         }
-        let (first_stream, literals_len) = (self.streams.len(), self.literals.len());
+        let first_stream = self.streams.len();
+        let literals_len = self.literals.len();
         let table = self.write_table(values, TokenizerMode::NameParts, depth + 1);
         let stored_bytes = table.as_ref().and_then(|_| self.streams.estimate_stored_bytes(first_stream).ok());
         let table_streams = self.streams.split_off(first_stream);
@@ -287,7 +289,8 @@ fn are_opaque(text: &[u8], values: &[Span]) -> bool {
 
 /// Values of a dictionary or raw column, read back from its streams.
 fn stored_values(streams: &StreamWriter, lengths: StreamId, words: StreamId) -> impl Iterator<Item = &[u8]> {
-    let (mut lengths, mut words) = (streams.bytes(lengths), streams.bytes(words));
+    let mut lengths = streams.bytes(lengths);
+    let mut words = streams.bytes(words);
     std::iter::from_fn(move || {
         let (value, rest) = words.split_at_checked(varint::take(&mut lengths)? as usize)?;
         words = rest;

@@ -5,7 +5,8 @@
 #[inline]
 pub fn common_prefix_len(one: &[u8], two: &[u8]) -> usize {
     let len = one.len().min(two.len());
-    let (one, two) = (one.get(..len).unwrap_or(&[]), two.get(..len).unwrap_or(&[]));
+    let one = one.get(..len).unwrap_or(&[]);
+    let two = two.get(..len).unwrap_or(&[]);
     let (words_of_one, tail_of_one) = one.as_chunks::<8>();
     let (words_of_two, tail_of_two) = two.as_chunks::<8>();
     let tail = tail_of_one.iter().zip(tail_of_two);

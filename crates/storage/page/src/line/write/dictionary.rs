@@ -144,7 +144,8 @@ impl EndBytes {
         let load = |at: usize| {
             text.get(at..).and_then(|rest| rest.first_chunk()).map(|bytes| u64::from_le_bytes(*bytes))
         };
-        let (start, len) = (span.start as usize, span.len as usize);
+        let start = span.start as usize;
+        let len = span.len as usize;
         match load(start) {
             Some(first) if len >= END_LEN => {
                 Self { first, last: load(start + len - END_LEN).unwrap_or_default() }

@@ -40,7 +40,8 @@ impl DigitMask {
     pub fn new(all: &[u8], row: Span, values: impl Iterator<Item = Span>) -> Option<Self> {
         let last_offset = row.len.checked_sub(WORD_BYTES)?;
         let values: Vec<_> = values.map(|value| Span { start: value.start - row.start, ..value }).collect();
-        let (mut bytes, mut limits) = (row.bytes_in(all).to_vec(), vec![LITERAL_LIMIT; row.len as usize]);
+        let mut bytes = row.bytes_in(all).to_vec();
+        let mut limits = vec![LITERAL_LIMIT; row.len as usize];
         for value in &values {
             let (Some(bytes), Some(limits)) = (bytes.get_mut(value.range()), limits.get_mut(value.range()))
             else {

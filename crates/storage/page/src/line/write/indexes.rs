@@ -66,7 +66,9 @@ fn put_planes(indexes: &[u32], width: u8, out: &mut Vec<u8>) {
 }
 
 fn put_move_to_front(indexes: &[u32], width: u8, out: &mut Vec<u8>) {
-    let (mut list, mut next_new, mut escaped) = (MoveToFrontList::new(), 0, Vec::new());
+    let mut list = MoveToFrontList::new();
+    let mut next_new = 0;
+    let mut escaped = Vec::new();
     for index in indexes {
         let place = list.0.iter().position(|known| known == index);
         out.push(match place {

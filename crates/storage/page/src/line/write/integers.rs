@@ -72,7 +72,9 @@ impl IntegerColumn {
             Self { numbers: Vec::with_capacity(values.len()), fixed_digits: 0, min: u64::MAX, max: 0 };
         for chunk in values.chunks(CHUNK_LEN) {
             // A chunk is parsed without branches and checked afterwards.
-            let (mut invalid, mut min, mut max) = (0, u64::MAX, 0);
+            let mut invalid = 0;
+            let mut min = u64::MAX;
+            let mut max = 0;
             column.numbers.extend(chunk.iter().map(|span| {
                 let digits = parse(*span);
                 invalid |= digits.invalid;
@@ -111,7 +113,8 @@ impl IntegerColumn {
         let mut by_number: HashMap<u64, u32, foldhash::fast::RandomState> = HashMap::default();
         let range = self.max - self.min;
         let mut by_offset = vec![0u32; if range < OFFSET_ARRAY_LEN { range as usize + 1 } else { 0 }];
-        let (mut first_positions, mut indexes) = (Vec::new(), Vec::with_capacity(self.numbers.len()));
+        let mut first_positions = Vec::new();
+        let mut indexes = Vec::with_capacity(self.numbers.len());
         for (at, number) in self.numbers.iter().enumerate() {
             let entry = match by_offset.get_mut((number - self.min) as usize) {
                 Some(entry) => entry,
@@ -133,7 +136,8 @@ impl IntegerColumn {
     pub fn encode(&self, stats: &IntegerStats) -> (IntegerLayout, Vec<u8>) {
         let fixed_digits = self.fixed_digits;
         if !stats.prefers_deltas() {
-            let (base, plane_count) = (self.min, byte_width(self.max - self.min));
+            let base = self.min;
+            let plane_count = byte_width(self.max - self.min);
             let planes = byte_planes(&self.numbers, base, plane_count);
             return (IntegerLayout { base, is_delta: false, plane_count, fixed_digits }, planes);
         }

@@ -193,10 +193,11 @@ impl Encoder<'_> {
     /// Runs `encode` and moves its output from the encoder into a [`Trial`]. The positions in the trial are valid once that
     /// output is appended again.
     fn try_encoding(&mut self, encode: impl FnOnce(&mut Self) -> Option<ColumnEncoding>) -> Option<Trial> {
-        let (first_stream, literals_len) = (self.streams.len(), self.literals.len());
+        let first_stream = self.streams.len();
+        let literals_len = self.literals.len();
         let encoding = encode(self);
-        let (streams, literals) =
-            (self.streams.split_off(first_stream), self.literals.split_off(literals_len));
+        let streams = self.streams.split_off(first_stream);
+        let literals = self.literals.split_off(literals_len);
         let encoding = encoding?;
         let mut templates = Vec::new();
         encoding.put(&mut templates);
@@ -227,7 +228,8 @@ impl Encoder<'_> {
     /// Writes the row of each value as the difference from the previous value's row. The stream stays empty
     /// if value `n` is in row `n`.
     fn write_rows(&mut self, rows: Rows<'_>, values: &[Span]) -> StreamId {
-        let (mut differences, mut last) = (Vec::new(), 0);
+        let mut differences = Vec::new();
+        let mut last = 0;
         if rows.with_rows(values).enumerate().any(|(at, (_, row))| row != at) {
             for (_, row) in rows.with_rows(values) {
                 varint::put(&mut differences, (row - std::mem::replace(&mut last, row)) as u64);
@@ -239,7 +241,8 @@ impl Encoder<'_> {
     /// Stores `texts` as a table of depth `depth` with slots for times and ids only. Returns `None` if at
     /// most half of a sample has such parts, or if there are too many templates or columns.
     pub fn write_reference_table(&mut self, rows: Rows<'_>, texts: &[Span], depth: usize) -> Option<Table> {
-        let (text, mut found) = (self.text, Vec::new());
+        let text = self.text;
+        let mut found = Vec::new();
         let has_parts = |span: &Span| {
             if (span.len as usize) <= CLOCK_LEN {
                 return false;

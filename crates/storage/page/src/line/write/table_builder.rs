@@ -176,7 +176,8 @@ impl<'t> TableBuilder<'t> {
         let mut cursor = Cursor::new(text, row, self.mode);
         loop {
             let step = self.trie.step(text, &mut cursor, &self.hasher);
-            let (node, mut target) = (step.reached.node, step.reached.target);
+            let node = step.reached.node;
+            let mut target = step.reached.target;
             if step.reached.is_new {
                 match step.value {
                     Some(value) => self.assign_column(node, value),

@@ -214,7 +214,8 @@ impl BatchCursor<'_> {
         values: &mut [Span; BATCH_LEN],
         value_end: impl Fn(usize, usize, usize) -> Option<usize>,
     ) {
-        let (literal_len, is_last) = (step.literal.len as usize, step.kind == ValueKind::EndOfText);
+        let literal_len = step.literal.len as usize;
+        let is_last = step.kind == ValueKind::EndOfText;
         let texts = self.positions.iter_mut().zip(&mut self.ends);
         for (row, (value, (position, end))) in values.iter_mut().zip(texts).enumerate() {
             let start = *position as usize + literal_len;

@@ -113,7 +113,8 @@ impl ValueList<'_> {
     }
 
     fn add_words(&mut self, text: &[u8]) {
-        let (mut at, mut may_have_quotes) = (0, true);
+        let mut at = 0;
+        let mut may_have_quotes = true;
         while let Some(value) = next_word_value(text, at, &mut may_have_quotes) {
             if !self.push(text, value.range) {
                 return;
@@ -302,7 +303,8 @@ fn long_alnum_value_end(all: &[u8], row_end: usize, start: usize, kind: ValueKin
 /// of the word.
 #[inline]
 fn word_around_digit(text: &[u8], start_min: usize, digit: usize) -> (Range<usize>, usize) {
-    let (mut start, word_end) = (digit, word_end(text, digit, text.len()).0);
+    let mut start = digit;
+    let word_end = word_end(text, digit, text.len()).0;
     while start > start_min && classes_at(text, start - 1) & WORD != 0 {
         start -= 1;
     }

@@ -169,7 +169,9 @@ impl<'t> Cursor<'t> {
     /// next value depends on the rest of the text.
     #[inline(never)]
     fn tokenize_next(&mut self) -> (Value, bool) {
-        let (text, len, may_have_quotes) = (self.own_text(), self.len, self.may_have_quotes);
+        let text = self.own_text();
+        let len = self.len;
+        let may_have_quotes = self.may_have_quotes;
         let value = match self.mode {
             TokenizerMode::Words => {
                 tokenizer::next_word_value(text, self.search_from, &mut self.may_have_quotes)
@@ -319,7 +321,8 @@ impl Trie {
         child: u32,
     ) -> Result<(u32, Value), Option<Mismatch>> {
         let node = self.nodes.get(child as usize).ok_or(None)?;
-        let (rest_len, len) = (cursor.len - cursor.literal_start.min(cursor.len), node.literal.len as usize);
+        let rest_len = cursor.len - cursor.literal_start.min(cursor.len);
+        let len = node.literal.len as usize;
         let has_literal = len <= rest_len
             && node.prefix.matches(all, cursor.start as usize + cursor.literal_start, node.literal);
         if has_literal
@@ -388,7 +391,8 @@ impl Trie {
         hasher: &RandomState,
     ) -> (u32, bool, Value) {
         let (value, is_closed) = cursor.tokenize_next();
-        let (parent, kind) = (cursor.node, value.kind);
+        let parent = cursor.node;
+        let kind = value.kind;
         let literal = cursor.span(&(cursor.literal_start..value.range.start));
         let hash = |parent: u32, literal: Span, kind: ValueKind| {
             let mut hasher = hasher.build_hasher();

@@ -136,7 +136,8 @@ fn scan(
     request: &ScanRequest,
     cache: Cache,
 ) -> Vec<(u32, RunRows)> {
-    let (page, stats) = (&sealed.page, ScanStats::default());
+    let page = &sealed.page;
+    let stats = ScanStats::default();
     let ranges = page.needed_ranges(request);
     let parts: Vec<Bytes> =
         ranges.iter().map(|range| sealed.body.slice(range.start as usize..range.end as usize)).collect();
@@ -228,7 +229,8 @@ proptest! {
         };
         let mut results = scan(&sealed, &selected, &summaries, &request, cache).into_iter();
         for position in selected {
-            let (run, rows) = (&runs[position as usize], &columns[position as usize]);
+            let run = &runs[position as usize];
+            let rows = &columns[position as usize];
             let is_returned = |name: &str| {
                 metadata && names.as_ref().is_none_or(|names| names.iter().any(|returned| returned == name))
             };

@@ -8,7 +8,8 @@ fn encode(values: &[Option<Vec<u8>>]) -> Vec<u8> {
         value.iter().for_each(|value| column.add(set, value));
     }
     assert!(column.of_sets(values.len()).eq(values.iter().map(Option::as_deref)));
-    let (mut out, mut raw) = (SectionWriter::default(), Vec::new());
+    let mut out = SectionWriter::default();
+    let mut raw = Vec::new();
     column.write_dictionary(Tag::body(1), values.len(), &mut out).unwrap();
     codec::decompress(out.sections[0].codec, &out.bytes, out.sections[0].raw_len as usize, &mut raw).unwrap();
     raw

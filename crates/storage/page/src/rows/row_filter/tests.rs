@@ -33,7 +33,9 @@ fn listed(lines: &RowColumns) -> Vec<(i64, Vec<u8>, Vec<u8>)> {
 
 /// The rows without metadata, and their metadata as sets.
 fn split_metadata(lines: &RowColumns) -> (RowColumns, MetadataSets) {
-    let (mut bytes, mut ends, mut row_numbers) = (Vec::new(), Vec::new(), Vec::new());
+    let mut bytes = Vec::new();
+    let mut ends = Vec::new();
+    let mut row_numbers = Vec::new();
     let mut known: Vec<&[u8]> = vec![b""];
     for row in lines.rows() {
         let set = row.metadata.bytes();
@@ -63,7 +65,8 @@ proptest! {
         let stats = ScanStats::default();
         let request = ScanRequest::new(range, &predicates, Projection { body: false, metadata: false });
         let filtered = filter_rows(&lines, None, None, &request, &stats);
-        let (times, bytes) = (&lines.ts_ns, lines.rows().map(|row| row.body.len() as u64 + row.metadata.pair_bytes()));
+        let times = &lines.ts_ns;
+        let bytes = lines.rows().map(|row| row.body.len() as u64 + row.metadata.pair_bytes());
         if let (Some(min_ns), Some(max_ns)) = (times.iter().min(), times.iter().max()) {
             let run_stats =
                 RunStats { min_ns: *min_ns, max_ns: *max_ns, rows: lines.len() as u64, bytes: bytes.sum() };

@@ -103,8 +103,8 @@ fn runs_of(
         return Ok(results);
     };
     // Copied, so that a few spans do not hold a whole page in memory.
-    let (mut rows, mut ranges) =
-        (Vec::with_capacity(matching.count()), Vec::with_capacity(page.candidates.len()));
+    let mut rows = Vec::with_capacity(matching.count());
+    let mut ranges = Vec::with_capacity(page.candidates.len());
     for run in &page.candidates {
         let start = rows.len();
         rows.extend(matching.iter(run.rows.clone()).map(|row| row as u32));

@@ -3,9 +3,11 @@ use proptest::prelude::*;
 
 /// Encodes and decodes `runs`; returns the sizes of heads and planes, and the bits of the decoded values.
 fn round_trip(runs: &[Vec<f64>]) -> (usize, usize, Vec<Vec<u64>>) {
-    let (mut heads, mut planes) = (Vec::new(), Vec::new());
+    let mut heads = Vec::new();
+    let mut planes = Vec::new();
     runs.iter().for_each(|run| encode(run, &mut heads, &mut planes));
-    let (mut head, mut plane) = (heads.as_slice(), planes.as_slice());
+    let mut head = heads.as_slice();
+    let mut plane = planes.as_slice();
     let columns: Vec<FloatColumn<'_>> =
         runs.iter().map(|run| FloatColumn::take(run.len(), &mut head, &mut plane).unwrap()).collect();
     assert!(head.is_empty() && plane.is_empty());

@@ -47,7 +47,8 @@ fn scan_spans(
 #[test]
 fn parents_of_a_few_traces_are_those_of_their_rows() {
     let runs = runs(|_| Vec::new());
-    let (sealed, cached) = (seal_runs_with(&runs, summary(true)), CachedPage::default());
+    let sealed = seal_runs_with(&runs, summary(true));
+    let cached = CachedPage::default();
     let spans = Some(SpanFields { parents: true, ..SpanFields::default() });
     let reduction = std::sync::Arc::new(Reduction { spans, ..Reduction::default() });
     // Many traces come late, because their scan caches all parents.
@@ -81,7 +82,8 @@ fn values_of_an_attribute_come_from_its_dictionary() {
             all.extend((number < 2 * rare_names).then(|| (format!("rare{}", number / 2), Value::Int(7))));
             all
         };
-        let (sealed, cached) = (seal_runs_with(&runs(attributes), summary(true)), CachedPage::default());
+        let sealed = seal_runs_with(&runs(attributes), summary(true));
+        let cached = CachedPage::default();
         let rare = (0..rare_names).map(|number| format!("rare{number}"));
         for name in ["route", "unique", "mixed", "missing"].map(str::to_owned).into_iter().chain(rare) {
             let spans =

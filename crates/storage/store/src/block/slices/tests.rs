@@ -4,7 +4,8 @@ use proptest::prelude::*;
 const ROW_BYTES: u64 = 400;
 
 fn stats(ts_ns: &[i64]) -> RunStats {
-    let (min_ns, max_ns) = (*ts_ns.iter().min().unwrap(), *ts_ns.iter().max().unwrap());
+    let min_ns = *ts_ns.iter().min().unwrap();
+    let max_ns = *ts_ns.iter().max().unwrap();
     RunStats { min_ns, max_ns, rows: ts_ns.len() as u64, bytes: ROW_BYTES * ts_ns.len() as u64 }
 }
 

@@ -41,13 +41,14 @@ fn apply(list: &mut Vec<BlockMeta>, change: &Change) {
 #[test]
 fn a_day_with_several_tables_is_listed_as_a_plain_list() {
     let count = super::SHARDED_BLOCKS as i64 + 100;
-    let (mut state, mut list) =
-        (State::default(), Vec::from_iter((0..count).map(|number| meta(4 * number, 0))));
+    let mut state = State::default();
+    let mut list = Vec::from_iter((0..count).map(|number| meta(4 * number, 0)));
     state.apply(1, &Change { added: list.clone(), ..Change::default() });
-    let (before, listed_before) = (state.clone(), list.clone());
+    let before = state.clone();
+    let listed_before = list.clone();
     let tombstone = |number| Tombstone { tenant: Tenant::single(), name: meta(number, 0).name, at_ns: 0 };
-    let (added, removed) =
-        (vec![meta(4 * count, 1), meta(8, 1)], [40, 4 * count - 4].map(tombstone).to_vec());
+    let added = vec![meta(4 * count, 1), meta(8, 1)];
+    let removed = [40, 4 * count - 4].map(tombstone).to_vec();
     let change = Change { added, removed, ..Change::default() };
     state.apply(2, &change);
     apply(&mut list, &change);
@@ -65,7 +66,8 @@ fn listed(position: u64, number: i64) -> ListedBlock {
 #[test]
 fn a_block_lies_only_in_ranges_with_all_of_its_rows() {
     let block = listed(0, 4);
-    let (min_ns, max_ns) = (block.meta.min_ns, block.meta.max_ns);
+    let min_ns = block.meta.min_ns;
+    let max_ns = block.meta.max_ns;
     for (start_ns, end_ns, overlaps, lies_in) in [
         (min_ns, max_ns + 1, true, true),
         (min_ns + 1, max_ns + 1, true, false),
@@ -92,7 +94,9 @@ proptest! {
         changes in prop::collection::vec((prop::collection::vec(0..30i64, 0..4), prop::collection::vec(0..30i64, 0..3)), 1..40),
         start_ns in 0..500i64,
     ) {
-        let (mut state, mut list, tenant) = (State::default(), Vec::new(), Tenant::single());
+        let mut state = State::default();
+        let mut list = Vec::new();
+        let tenant = Tenant::single();
         for (sequence, (added, removed)) in (1..).zip(changes) {
             let removed = removed.iter().filter(|number| !added.contains(number));
             let tombstone = |number: &i64| Tombstone { tenant: tenant.clone(), name: meta(*number, 0).name, at_ns: 0 };
@@ -101,7 +105,8 @@ proptest! {
                 added: added.iter().map(|number| meta(*number, sequence)).collect(),
                 ..Change::default()
             };
-            let (before, listed_before) = (state.clone(), list.clone());
+            let before = state.clone();
+            let listed_before = list.clone();
             state.apply(sequence, &change);
             apply(&mut list, &change);
             prop_assert!(before.all_blocks().map(|meta| &**meta).eq(&listed_before));

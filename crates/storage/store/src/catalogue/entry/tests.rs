@@ -78,7 +78,9 @@ fn part() -> Vec<ListedBlock> {
 
 /// A snapshot of version 3, whose blocks are in that part.
 fn with_parts() -> (Header, Change, PartList) {
-    let ((header, change), bytes, tenant) = (with_taken(), encode_part(&part()).unwrap(), meta(1).tenant);
+    let (header, change) = with_taken();
+    let bytes = encode_part(&part()).unwrap();
+    let tenant = meta(1).tenant;
     let part = PartMeta {
         sequence: 40,
         nonce: u64::MAX,

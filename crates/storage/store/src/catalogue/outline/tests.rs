@@ -10,7 +10,9 @@ const BLOCKS: i64 = 2 * OUTLINE_BLOCKS as i64;
 
 /// A catalogue with an outline and six entries behind it. Only the blocks that [`add`] has made, which are the newest, exist.
 async fn large() -> (Bucket, Clock, Catalogue) {
-    let (bucket, clock, (real, _)) = (Bucket::memory(), Clock::manual(NOW_NS), block(0));
+    let bucket = Bucket::memory();
+    let clock = Clock::manual(NOW_NS);
+    let (real, _) = block(0);
     let catalogue = open(&bucket, "a", &clock);
     let meta = |at| BlockMeta {
         name: format!("t/logs/{}/{at}.block", at / 100),
@@ -35,7 +37,8 @@ async fn started(bucket: &Bucket, clock: &Clock) -> Catalogue {
 async fn a_start_reads_the_newest_blocks_and_a_question_about_older_ones_the_others() {
     let (bucket, clock, writer) = large().await;
     for start_ns in [BLOCKS, BLOCKS / 2 + 63, BLOCKS / 2 + 62, 0] {
-        let (catalogue, range) = (started(&bucket, &clock).await, TimeRange::new(start_ns, NOW_NS));
+        let catalogue = started(&bucket, &clock).await;
+        let range = TimeRange::new(start_ns, NOW_NS);
         assert_eq!(catalogue.state().block_count(), OUTLINE_BLOCKS + 6);
         assert_eq!(catalogue.state().checkpoints(), writer.state().checkpoints());
         let state = catalogue.state_of(&tenant(), range).await.unwrap();

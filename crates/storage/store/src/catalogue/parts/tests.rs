@@ -77,7 +77,8 @@ impl World {
 
     async fn start(&self, at: usize) -> Catalogue {
         let maintainer = self.maintainer.clone();
-        let (is_divided, leader) = (self.is_divided, maintainer.clone());
+        let is_divided = self.is_divided;
+        let leader = maintainer.clone();
         let policy = PartPolicy {
             shares_maintenance: Arc::new(move || is_divided),
             held_days: Arc::new(move |_| {
@@ -267,7 +268,8 @@ impl World {
 
     /// Returns whether a query was answered from parts.
     async fn step(&mut self, random: &mut StdRng, damages: bool) -> bool {
-        let (at, tenant) = (random.random_range(0..3), tenant(random.random_range(0..3)));
+        let at = random.random_range(0..3);
+        let tenant = tenant(random.random_range(0..3));
         let start_ns = random.random_range(0..DAYS * DAY_NS);
         let longest_ns = if random.random_bool(0.3) { 2 * DAY_NS } else { HOUR_NS };
         let end_ns = start_ns + random.random_range(1..longest_ns);
@@ -312,8 +314,9 @@ async fn nodes_with_some_days_answer_as_a_plain_list() {
     let mut from_parts = [0, 0];
     for seed in 0..seeds {
         println!("seed {seed}");
-        let (mut world, mut random, damages) =
-            (World::new().await, StdRng::seed_from_u64(seed), seed % 2 == 1);
+        let mut world = World::new().await;
+        let mut random = StdRng::seed_from_u64(seed);
+        let damages = seed % 2 == 1;
         for _ in 0..250 {
             from_parts[usize::from(damages)] += u64::from(world.step(&mut random, damages).await);
         }
@@ -329,8 +332,9 @@ async fn compactors_with_a_third_of_the_days_know_every_block_of_a_plain_list() 
     let mut checks_with_unloaded_days = 0;
     for seed in 0..seeds {
         println!("seed {seed}");
-        let (mut world, mut random, damages) =
-            (World::with_division(true).await, StdRng::seed_from_u64(seed), seed % 2 == 1);
+        let mut world = World::with_division(true).await;
+        let mut random = StdRng::seed_from_u64(seed);
+        let damages = seed % 2 == 1;
         for _ in 0..300 {
             world.step(&mut random, damages).await;
             let node = &world.nodes[random.random_range(0..3)];
@@ -360,7 +364,8 @@ async fn only_changed_parts_are_written_again_also_after_a_restart() {
         let before = world.part_keys().await;
         world.flush(1, tenant(1), (2 * DAY_NS + 100, 2 * DAY_NS + 100)).await;
         world.snapshot().await;
-        let (parts, after) = (world.newest_parts().await, world.part_keys().await);
+        let parts = world.newest_parts().await;
+        let after = world.part_keys().await;
         let new: Vec<_> =
             parts.iter().filter(|part| !before.contains(&world.nodes[0].part_name(part))).collect();
         assert!((1..=2).contains(&new.len()) && new.iter().all(|part| part.day == "1970-01-03"), "{new:?}");
@@ -457,7 +462,8 @@ async fn a_query_that_meets_a_lost_or_damaged_part_repairs_the_catalogue() {
         let lost = world.expected.remove(0);
         world.bucket.delete(&lost.name).await.unwrap();
         world.nodes[1].state_of(&tenant(0), day(0)).await.unwrap();
-        let (listed, unknown) = (world.expected.len(), placeholders(&world.nodes[1]));
+        let listed = world.expected.len();
+        let unknown = placeholders(&world.nodes[1]);
         assert!(unknown.iter().any(|meta| meta.tenant == lost.tenant));
         world.expected.extend(unknown.iter().map(|meta| (**meta).clone()));
         world.query(1, &tenant(0), day(0)).await;
@@ -481,7 +487,8 @@ async fn a_placeholder_stands_for_a_block_that_is_lost_with_its_part_until_that_
     for is_deleted in [true, false] {
         let mut world = World::large().await;
         world.delete_old_entries().await;
-        let (part, first) = (world.newest_parts().await.remove(0), world.expected[0].clone());
+        let part = world.newest_parts().await.remove(0);
+        let first = world.expected[0].clone();
         let bytes = world.bucket.get(&first.name).await.unwrap();
         if is_deleted {
             // Another node commits, because the maintaining one might write a snapshot.
@@ -531,7 +538,8 @@ async fn the_maintaining_node_puts_lost_parts_back_and_deletes_unused_ones() {
         }
         world.pass(9 * MINUTE_NS).await;
         for (_, snapshot) in world.snapshots().await {
-            let (named, keys) = (decode_with_parts(&snapshot).unwrap().2.parts, world.part_keys().await);
+            let named = decode_with_parts(&snapshot).unwrap().2.parts;
+            let keys = world.part_keys().await;
             assert!(named.iter().all(|part| keys.contains(&world.nodes[0].part_name(part))));
         }
     }
@@ -567,7 +575,8 @@ async fn a_snapshot_without_parts_is_not_read_again() {
     // A writer that knows of no parts and may not begin any lists all blocks in its snapshot.
     world.nodes[0].policy.may_begin_parts = false;
     world.nodes[0].log.lock().await.days = StoredDays::default();
-    let (writer, reader) = (&world.nodes[0], &world.nodes[1]);
+    let writer = &world.nodes[0];
+    let reader = &world.nodes[1];
     writer.commit(&Change::default()).await.unwrap();
     assert!(writer.write_snapshot(&mut *writer.log.lock().await, &writer.state()).await.unwrap());
     world.pass(11 * MINUTE_NS).await;
@@ -589,7 +598,8 @@ async fn the_repair_that_a_cancelled_query_began_is_done_in_the_background() {
     world.delete_old_entries().await;
     let name = world.nodes[0].part_name(&world.newest_parts().await[0]);
     world.damage(&name, true).await;
-    let (node, owner) = (&world.nodes[1], tenant(0));
+    let node = &world.nodes[1];
+    let owner = tenant(0);
     let turn = node.completing.lock().await;
     assert!(
         tokio::time::timeout(std::time::Duration::from_secs(1), node.state_of(&owner, day(0))).await.is_err()

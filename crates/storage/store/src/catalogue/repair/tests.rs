@@ -50,7 +50,8 @@ fn tombstone(number: i64, clock: &Clock) -> Tombstone {
 
 /// Replaces the block `old` by the block `new`, as a compaction does.
 async fn replace(catalogue: &Catalogue, old: i64, new: i64) -> bool {
-    let ((meta, bytes), removed) = (block(new), tombstone(old, &catalogue.clock));
+    let (meta, bytes) = block(new);
+    let removed = tombstone(old, &catalogue.clock);
     catalogue.bucket.put(&meta.name, bytes).await.unwrap();
     let change = Change { added: vec![meta], removed: vec![removed.clone()], ..Change::default() };
     catalogue.commit_when(&change, |state| state.has(&tenant(), &removed.name)).await.unwrap()
@@ -79,7 +80,8 @@ impl World {
     async fn step(&mut self, random: &mut StdRng, number: i64) {
         let at = random.random_range(0..self.nodes.len());
         let (node, disk) = &self.nodes[at];
-        let (before, writer) = (node.state().sequence, number.to_string());
+        let before = node.state().sequence;
+        let writer = number.to_string();
         match random.random_range(0..20) {
             0..6 => drop(self.expected.insert(add(node, number).await.min_ns)),
             6..9 => {
@@ -129,7 +131,9 @@ impl World {
 #[tokio::test]
 async fn deletions_at_random_moments_fork_nothing() {
     for seed in 0..20 {
-        let (bucket, clock, mut nodes) = (Bucket::memory(), clock(), Vec::new());
+        let bucket = Bucket::memory();
+        let clock = clock();
+        let mut nodes = Vec::new();
         for writer in ["a", "b", "c"] {
             let disk = Bucket::memory();
             let node = start(&bucket, &disk, writer, &clock).await;
@@ -172,7 +176,8 @@ async fn no_flush_is_lost_when_deletions_and_repairs_race_with_it() {
         // Delayed requests let the tasks overtake each other at any point.
         let hang = base::unit::Period(SECOND_NS / 100);
         let faults = FaultInjectionConfig { hang_percent: 50, hang, seed, ..Default::default() };
-        let (bucket, clock) = (&Bucket::faulty_memory(&faults, 0), &clock());
+        let bucket = &Bucket::faulty_memory(&faults, 0);
+        let clock = &clock();
         add(&open(bucket, "first", clock), 0).await;
         let write = |writer: i64| async move {
             let node = open(bucket, &writer.to_string(), clock);
@@ -203,7 +208,8 @@ async fn no_flush_is_lost_when_deletions_and_repairs_race_with_it() {
 
 #[tokio::test]
 async fn expired_entries_are_replaced_by_a_snapshot_and_lost_blocks_stay_listed() {
-    let (bucket, clock) = (Bucket::memory(), clock());
+    let bucket = Bucket::memory();
+    let clock = clock();
     let node = start_empty(&bucket, "a", &clock).await;
     for number in 1..=4 {
         add(&node, number).await;
@@ -229,7 +235,8 @@ async fn a_new_node_in_an_empty_bucket_goes_beyond_the_number_of_a_peer() {
 
 #[tokio::test]
 async fn a_fork_of_an_older_program_is_united_with_the_log() {
-    let (bucket, clock) = (Bucket::memory(), clock());
+    let bucket = Bucket::memory();
+    let clock = clock();
     let node = start_empty(&bucket, "a", &clock).await;
     add(&node, 1).await;
     add(&node, 2).await;
@@ -257,7 +264,9 @@ async fn a_fork_of_an_older_program_is_united_with_the_log() {
 
 #[tokio::test]
 async fn an_old_local_copy_brings_nothing_back_and_removes_no_restored_block() {
-    let (bucket, disk, clock) = (Bucket::memory(), Bucket::memory(), Clock::manual(DAY_NS));
+    let bucket = Bucket::memory();
+    let disk = Bucket::memory();
+    let clock = Clock::manual(DAY_NS);
     let sleeper = start(&bucket, &disk, "a", &clock).await;
     add(&sleeper, 1).await;
     add(&sleeper, 2).await;
@@ -277,7 +286,9 @@ async fn an_old_local_copy_brings_nothing_back_and_removes_no_restored_block() {
 
 #[tokio::test(start_paused = true)]
 async fn a_local_state_is_confirmed_only_for_the_only_server_with_a_whole_copy() {
-    let (bucket, disk, clock) = (Bucket::memory(), Bucket::memory(), clock());
+    let bucket = Bucket::memory();
+    let disk = Bucket::memory();
+    let clock = clock();
     let first = start(&bucket, &disk, "a", &clock).await;
     for number in 1..=70 {
         add(&first, number).await;
@@ -306,7 +317,8 @@ async fn a_query_does_not_wait_for_a_commit_that_hangs() {
     let node = start_empty(&Bucket::memory(), "a", &clock()).await;
     add(&node, 1).await;
     node.bucket.set_connection(Connection::Hangs);
-    let (change, began) = (Change::default(), tokio::time::Instant::now());
+    let change = Change::default();
+    let began = tokio::time::Instant::now();
     let queries = async {
         for sequence in [2, u64::MAX] {
             assert_eq!(node.read_up_to(sequence).await.unwrap_err().kind(), ErrorKind::Unavailable);
@@ -318,7 +330,8 @@ async fn a_query_does_not_wait_for_a_commit_that_hangs() {
 
 #[tokio::test(start_paused = true)]
 async fn blocks_stay_listed_if_the_bucket_returns_empty_after_a_long_outage() {
-    let (bucket, clock) = (Bucket::memory(), clock());
+    let bucket = Bucket::memory();
+    let clock = clock();
     let node = start_empty(&bucket, "a", &clock).await;
     add(&node, 1).await;
     node.bucket.set_connection(Connection::Refuses);
@@ -336,7 +349,8 @@ async fn blocks_stay_listed_if_the_bucket_returns_empty_after_a_long_outage() {
 
 #[tokio::test]
 async fn a_restored_block_that_is_lost_again_stays_listed() {
-    let (bucket, clock) = (Bucket::memory(), clock());
+    let bucket = Bucket::memory();
+    let clock = clock();
     let node = start_empty(&bucket, "a", &clock).await;
     add(&node, 1).await;
     assert!(replace(&node, 1, 2).await);
@@ -356,7 +370,9 @@ async fn a_start_keeps_lost_blocks_listed_unless_another_node_may_have_replaced_
         (OtherServers::Announcing, false, vec![1, 2]),
         (OtherServers::Announcing, true, vec![2, 3]),
     ] {
-        let (bucket, disk, clock) = (Bucket::memory(), Bucket::memory(), clock());
+        let bucket = Bucket::memory();
+        let disk = Bucket::memory();
+        let clock = clock();
         let node = start(&bucket, &disk, "a", &clock).await;
         add(&node, 1).await;
         add(&node, 2).await;
@@ -378,7 +394,9 @@ async fn a_start_keeps_lost_blocks_listed_unless_another_node_may_have_replaced_
 
 #[tokio::test]
 async fn a_node_keeps_the_lost_blocks_listed_that_a_command_has_left_out() {
-    let (bucket, disk, clock) = (Bucket::memory(), Bucket::memory(), clock());
+    let bucket = Bucket::memory();
+    let disk = Bucket::memory();
+    let clock = clock();
     let node = start(&bucket, &disk, "a", &clock).await;
     add(&node, 1).await;
     add(&node, 2).await;
@@ -390,7 +408,8 @@ async fn a_node_keeps_the_lost_blocks_listed_that_a_command_has_left_out() {
 
 #[tokio::test]
 async fn blocks_that_no_process_remembers_are_found_although_a_snapshot_repairs_the_log() {
-    let (bucket, clock) = (Bucket::memory(), clock());
+    let bucket = Bucket::memory();
+    let clock = clock();
     let node = start_empty(&bucket, "a", &clock).await;
     for number in 1..=3 {
         add(&node, number).await;
@@ -417,7 +436,8 @@ async fn a_repair_that_loses_the_race_for_a_number_follows_only_an_ordinary_entr
         (Bytes::from("damaged"), Ok(false)),
         (Bytes::from(newer), Err(ErrorKind::Invalid)),
     ] {
-        let (bucket, clock) = (Bucket::memory(), clock());
+        let bucket = Bucket::memory();
+        let clock = clock();
         bucket.put(&object_name(Signal::Line, 1, ObjectKind::Entry), winner).await.unwrap();
         let node = open(&bucket, "a", &clock);
         let written = node.write_reset(1, State::default(), Vec::new(), StoredDays::default()).await;

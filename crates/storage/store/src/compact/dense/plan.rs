@@ -43,7 +43,8 @@ pub fn due_groups(blocks: &[Arc<BlockMeta>], candidates: &[bool], policy: &Group
         day.retain(|at| candidates[*at]);
         let mut start = 0;
         while let Some(first) = day.get(start).map(|at| &blocks[*at]) {
-            let (mut size_bytes, mut raw_bytes) = (first.size_bytes, first.raw_bytes);
+            let mut size_bytes = first.size_bytes;
+            let mut raw_bytes = first.raw_bytes;
             let fits = |meta: &&Arc<BlockMeta>| {
                 size_bytes = size_bytes.saturating_add(meta.size_bytes);
                 raw_bytes = raw_bytes.saturating_add(meta.raw_bytes);

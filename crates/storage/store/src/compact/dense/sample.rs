@@ -35,7 +35,8 @@ impl Engine {
         // third.
         let places: Vec<u64> =
             (0..count).map(|at| at * share_bytes + (2 * at + 1) * share_bytes / (2 * count)).collect();
-        let (mut end, mut saved_bytes) = (0, 0.0);
+        let mut end = 0;
+        let mut saved_bytes = 0.0;
         for (number, page) in pages {
             let range = end..end + page.fetch_bytes();
             end = range.end;
@@ -43,8 +44,10 @@ impl Engine {
             if shares == 0 {
                 continue;
             }
-            let (block, page) = (inputs[number].block.clone(), page.clone());
-            let (stats, round_trips) = (ScanStats::default(), RoundTrips::default());
+            let block = inputs[number].block.clone();
+            let page = page.clone();
+            let stats = ScanStats::default();
+            let round_trips = RoundTrips::default();
             let parts = self.block_cache.fetch_ranges(block.meta(), &page.parts, &stats, &round_trips).await;
             let parts = parts.map_err(|error| input_error(number, error))?;
             let dense_bytes = self.work(mode, move || dense_bytes(&block, &page, &parts)).await?;

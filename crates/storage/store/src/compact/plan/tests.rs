@@ -124,7 +124,9 @@ proptest! {
     #[test]
     fn repeated_merging_ends_with_few_blocks(sizes in prop::collection::vec(1u64..600, 1..300)) {
         let mut blocks: Vec<Arc<BlockMeta>> = Vec::new();
-        let (mut written, mut rewritten, mut next) = (0u64, 0u64, sizes.len());
+        let mut written = 0u64;
+        let mut rewritten = 0u64;
+        let mut next = sizes.len();
         for (at, bytes) in sizes.iter().enumerate() {
             blocks.push(block(at, *bytes, at as i64, at as i64));
             written += bytes;

@@ -73,7 +73,8 @@ impl HeadSlices {
     pub fn next_rows(&mut self) -> Option<SliceRows> {
         let SlicePiece { slice, stream, runs } = self.pieces.pop_front()?;
         let runs: Vec<_> = runs.iter().map(|run| run.rows_and_metadata()).collect();
-        let (range, is_last) = (self.slices[slice], slice + 1 == self.slices.len());
+        let range = self.slices[slice];
+        let is_last = slice + 1 == self.slices.len();
         // Ranges exclude their end, so the last slice must include `i64::MAX` explicitly.
         let is_inside = |ts_ns: i64| range.contains(ts_ns) || is_last && ts_ns == i64::MAX;
         let mut rows = Vec::new();

@@ -82,7 +82,8 @@ proptest! {
         layout in prop::sample::select(vec![Layout::ByStream, Layout::TimeSlices]),
     ) {
         let head = Head::new(HeadBudget::new(u64::MAX));
-        let (mut expected, mut given) = (Rows3::new(), 0u64);
+        let mut expected = Rows3::new();
+        let mut given = 0u64;
         for (at, (app, rows)) in (0..).zip(&batches) {
             let rows: Vec<_> =
                 rows.iter().map(|(ts_ns, letter, length)| (*ts_ns, format!("{letter}").repeat(*length))).collect();

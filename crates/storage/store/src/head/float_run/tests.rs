@@ -9,7 +9,8 @@ fn append(run: &mut OpenFloats, samples: &[(i64, f64)]) -> u64 {
         batch.add_row(RowRef { ts_ns: *ts_ns, body: &float_body(*value), metadata: LabelsRef::EMPTY });
     }
     batch.end_stream(Labels::from_pairs([("__name__", "a")]).as_ref());
-    let (batch, mut sets) = (batch.build(), Vec::new());
+    let batch = batch.build();
+    let mut sets = Vec::new();
     let Some(stream) = batch.streams().next() else { return 0 };
     run.append(&mut BatchCursor::new(&stream, &mut sets))
 }
@@ -92,7 +93,9 @@ proptest! {
         borders in prop::collection::vec((prop::sample::select(vec![0usize, 60, 127, 128, 256, 384, 511]), -1i64..2), 2),
         cut in 100usize..700,
     ) {
-        let (mut run, mut ts_ns, mut all) = (OpenFloats::default(), 0, Vec::new());
+        let mut run = OpenFloats::default();
+        let mut ts_ns = 0;
+        let mut all = Vec::new();
         for (step_ns, value) in input {
             ts_ns += step_ns;
             run.add(ts_ns, value);

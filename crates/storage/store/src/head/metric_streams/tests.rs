@@ -8,7 +8,8 @@ fn matcher(name: &str, op: MatchOp, value: &str) -> Matcher {
 /// Streams of two metrics, with ten jobs each.
 fn streams(count: usize) -> Vec<Labels> {
     let labels = |index: usize| {
-        let (name, job) = (format!("m{}", index % 2), format!("j{}", index % 10));
+        let name = format!("m{}", index % 2);
+        let job = format!("j{}", index % 10);
         Labels::from_pairs([("__name__", name.as_str()), ("job", &job), ("instance", &index.to_string())])
     };
     (0..count).map(labels).collect()
@@ -16,7 +17,8 @@ fn streams(count: usize) -> Vec<Labels> {
 
 #[test]
 fn candidates_are_all_streams_that_match() {
-    let (all, mut lists) = (streams(2_000), StreamsByMetric::default());
+    let all = streams(2_000);
+    let mut lists = StreamsByMetric::default();
     let selectors = [
         vec![matcher("__name__", MatchOp::Equal, "m1")],
         vec![matcher("__name__", MatchOp::Equal, "m1"), matcher("job", MatchOp::Equal, "j3")],

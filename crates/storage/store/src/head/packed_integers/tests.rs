@@ -29,7 +29,8 @@ proptest! {
     ) {
         let integers = random.map(|integer| integer >> dropped_bits >> zeros << zeros);
         let bytes = [&packed(&integers), &after[..kept]].concat();
-        let (mut input, mut restored) = (&bytes[..], [0; 19]);
+        let mut input = &bytes[..];
+        let mut restored = [0; 19];
         take(&mut input, &mut restored).unwrap();
         prop_assert_eq!((restored, input), (integers, &after[..kept]));
         prop_assert!(take(&mut &bytes[..bytes.len() - kept - 1], &mut restored).is_none());

@@ -15,7 +15,8 @@ fn matcher(name: &str, op: MatchOp, value: &str) -> Matcher {
 fn grow(head: &Head, numbers: std::ops::Range<usize>, all: &mut Vec<Labels>) {
     let mut batch = BatchBuilder::new(Tenant::single(), Signal::Sample, 0);
     for number in numbers {
-        let (metric, instance) = (format!("m{}", number % 7), format!("10.0.0.{}", number % 97));
+        let metric = format!("m{}", number % 7);
+        let instance = format!("10.0.0.{}", number % 97);
         let labels = Labels::from_pairs([
             ("__name__", metric.as_str()),
             ("instance", &instance),
@@ -30,7 +31,8 @@ fn grow(head: &Head, numbers: std::ops::Range<usize>, all: &mut Vec<Labels>) {
 
 #[test]
 fn lists_find_what_a_search_of_all_streams_finds() {
-    let (head, mut all) = (Head::new(HeadBudget::new(1 << 30)), Vec::new());
+    let head = Head::new(HeadBudget::new(1 << 30));
+    let mut all = Vec::new();
     let name = || matcher("__name__", MatchOp::Equal, "m3");
     let selectors = [
         vec![],

@@ -12,7 +12,10 @@ fn index(bytes: u64, blocks: usize) -> IndexSize {
 /// Adds indexes of eight blocks for `days`, and merges after each `round_ns`. Returns how often a byte is merged in the mean, the
 /// highest number of indexes after a round, and the indexes at the end.
 fn simulate(blocks_per_day: i64, days: i64, round_ns: i64) -> (f64, usize, Vec<IndexSize>) {
-    let (mut indexes, mut added, mut merged_bytes, mut count_max) = (Vec::<IndexSize>::new(), 0, 0, 0);
+    let mut indexes = Vec::<IndexSize>::new();
+    let mut added = 0;
+    let mut merged_bytes = 0;
+    let mut count_max = 0;
     let rounds_per_day = DAY_NS / round_ns;
     for round in 1..=days * rounds_per_day {
         indexes.iter_mut().for_each(|index| index.age_ns += round_ns);
@@ -58,7 +61,8 @@ fn merges_stay_few_when_blocks_come_fast_and_indexes_when_they_come_slowly() {
 
 #[test]
 fn a_large_index_rests_before_it_is_merged_with_a_smaller_one() {
-    let (large, small) = (index(1 << 30, 400), index(300 << 20, 120));
+    let large = index(1 << 30, 400);
+    let small = index(300 << 20, 120);
     assert_eq!(plan_merge(&[large, small], POLICY), [0; 0]);
     assert_eq!(plan_merge(&[IndexSize { age_ns: 40 * MINUTE_NS, ..large }, small], POLICY), [1, 0]);
     assert_eq!(plan_merge(&[large, small], MergePolicy { is_forced: true, ..POLICY }), [1, 0]);

@@ -15,7 +15,8 @@ pub struct Extent {
 pub fn end_of_part(extents: &[Extent], first: i64, last: i64, bytes: u64) -> Option<i64> {
     let bytes_until = |end: i64| -> f64 {
         let share = |extent: &Extent| {
-            let (near, far) = (i128::from(extent.near), i128::from(extent.far));
+            let near = i128::from(extent.near);
+            let far = i128::from(extent.far);
             let inside = (far.min(end.into()) - near.max(first.into()) + 1).max(0);
             extent.bytes as f64 * inside as f64 / (far - near + 1) as f64
         };
@@ -25,7 +26,8 @@ pub fn end_of_part(extents: &[Extent], first: i64, last: i64, bytes: u64) -> Opt
     if bytes_until(last) <= bytes as f64 {
         return None;
     }
-    let (mut low, mut high) = (first.max(extents.iter().map(|extent| extent.near).min()?), last);
+    let mut low = first.max(extents.iter().map(|extent| extent.near).min()?);
+    let mut high = last;
     while low < high {
         // The middle is rounded down, also of negative times.
         let middle = ((i128::from(low) + i128::from(high)) >> 1) as i64;

@@ -69,7 +69,8 @@ proptest! {
             // The size of a part of samples is estimated. Their bodies do not matter for that.
             (query.signal, query.row_limit) = (Signal::Sample, None);
         }
-        let (mut found, mut last_ns) = (BTreeSet::new(), None);
+        let mut found = BTreeSet::new();
+        let mut last_ns = None;
         loop {
             let (streams, next) = read(&heads, &query).unwrap();
             let mut times = Vec::new();

@@ -149,7 +149,8 @@ proptest! {
     #[test]
     fn key_ranges_behave_like_sets_of_keys(a in 0i64..6, b in 0i64..6, c in 0i64..6, d in 0i64..6) {
         for order in [ReadOrder(Direction::Forward), ReadOrder(Direction::Backward)] {
-            let (one, two) = (order.key_range(a.min(b), a.max(b)), order.key_range(c.min(d), c.max(d)));
+            let one = order.key_range(a.min(b), a.max(b));
+            let two = order.key_range(c.min(d), c.max(d));
             let keys = |range: KeyRange| (range.far..=range.near).collect::<BTreeSet<_>>();
             let shared: BTreeSet<i64> = keys(one).intersection(&keys(two)).copied().collect();
             prop_assert_eq!(one.overlaps(&two), !shared.is_empty());

@@ -53,8 +53,8 @@ async fn a_block_that_the_bucket_refuses_to_read_delays_no_other() {
     kill(with_blocks(&setup, 6).await).await;
     let store = setup.open().await;
     let first = store.engine.catalogue.state().blocks(&Tenant::single(), model::TimeRange::ALL)[0].clone();
-    let (path, aside) =
-        (setup.bucket.local_directory().unwrap().join(&first.name), setup.dir.path().join("aside"));
+    let path = setup.bucket.local_directory().unwrap().join(&first.name);
+    let aside = setup.dir.path().join("aside");
     // A link to itself can neither be read nor counts as missing.
     std::fs::rename(&path, &aside).unwrap();
     std::os::unix::fs::symlink(&path, &path).unwrap();
@@ -158,7 +158,8 @@ async fn a_crash_at_any_step_of_a_merge_changes_no_rows() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn only_one_of_two_concurrent_merges_is_committed() {
-    let (here, mut there) = (TestSetup::new(), TestSetup::new());
+    let here = TestSetup::new();
+    let mut there = TestSetup::new();
     there.bucket = here.bucket.clone();
     let first = with_blocks(&here, 12).await;
     let second = there.open().await;
@@ -273,7 +274,8 @@ async fn a_flushed_block_that_was_deleted_since_its_put_is_not_committed() {
     let setup = TestSetup::new();
     let store = setup.open().await;
     push(&store, "a", &[(1, "one")]).await;
-    let (engine, tenant) = (&store.engine, Tenant::single());
+    let engine = &store.engine;
+    let tenant = Tenant::single();
     let (head, _) = engine.tenant(&tenant).freeze(&engine.head_budget, None).await;
     let added = engine.write_blocks(&tenant, &head).await.unwrap().0;
     let change = Arc::new(Change { added, ..Change::default() });
@@ -290,7 +292,8 @@ async fn a_flush_that_is_a_day_late_finds_out_by_itself_that_its_block_was_delet
     let setup = TestSetup::new();
     let store = setup.open().await;
     push(&store, "a", &[(1, "one")]).await;
-    let (engine, tenant) = (&store.engine, Tenant::single());
+    let engine = &store.engine;
+    let tenant = Tenant::single();
     let (head, _) = engine.tenant(&tenant).freeze(&engine.head_budget, None).await;
     let mut added = engine.write_blocks(&tenant, &head).await.unwrap().0;
     added[0].received_max_ns -= DAY_NS;
@@ -305,7 +308,8 @@ async fn a_flush_that_is_a_day_late_finds_out_by_itself_that_its_block_was_delet
 async fn a_rewritten_block_is_not_put_while_its_name_is_being_deleted() {
     let setup = TestSetup::new();
     let store = with_blocks(&setup, 4).await;
-    let (engine, before) = (&store.engine, texts(&store).await);
+    let engine = &store.engine;
+    let before = texts(&store).await;
     let inputs: Vec<_> = engine.catalogue.state().all_blocks().cloned().collect();
     let merge = async || {
         let cursors = engine.open_inputs(&inputs).await.unwrap();
@@ -326,7 +330,8 @@ async fn a_rewritten_block_is_not_put_while_its_name_is_being_deleted() {
 async fn a_compacted_block_that_was_deleted_since_its_put_replaces_nothing() {
     let setup = TestSetup::new();
     let store = with_blocks(&setup, 4).await;
-    let (engine, before) = (&store.engine, texts(&store).await);
+    let engine = &store.engine;
+    let before = texts(&store).await;
     let inputs: Vec<_> = engine.catalogue.state().all_blocks().cloned().collect();
     let cursors = engine.open_inputs(&inputs).await.unwrap();
     let outputs = engine.write_merged(cursors, CompactionMode::Forced).await.unwrap().metas;

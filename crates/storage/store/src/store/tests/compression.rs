@@ -35,7 +35,8 @@ async fn records_are_compressed_in_segments_of_version_3() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn compressed_copies_are_taken_over() {
-    let (setup, text) = (TestSetup::new(), "GET /cart 200 ".repeat(50));
+    let setup = TestSetup::new();
+    let text = "GET /cart 200 ".repeat(50);
     let store = setup.open().await;
     let batch = batch("a", &[(1, &text)]).compress(&POOL, model::batch::Compression::Small).await.unwrap();
     store.add_copy(LogCopy { log: LogName(7), segment: 1, sequence: 0, batch }.encode()).await.unwrap();

@@ -50,7 +50,8 @@ async fn rows_without_copies_are_stored_although_the_client_is_gone() {
     setup.bucket = Bucket::faulty_memory(&faults, 1);
     let store = setup.open().await;
     store.set_replicate(Arc::new(NoFollowers));
-    let (tenant, client) = (store.engine.tenant(&Tenant::single()), store.clone());
+    let tenant = store.engine.tenant(&Tenant::single());
+    let client = store.clone();
     let pushing = tokio::spawn(async move { client.append(batch("a", &[(1, "row")])).await });
     let is_stored = || blocks(&store) == 1;
     let wait = async |is_done: &dyn Fn() -> bool| {
@@ -86,7 +87,8 @@ impl Replicate for Followers {
 #[tokio::test]
 async fn a_flush_covers_the_copies_of_a_cancelled_append() {
     let setup = TestSetup::new();
-    let (store, (sender, mut copies)) = (setup.open().await, tokio::sync::mpsc::channel(1));
+    let store = setup.open().await;
+    let (sender, mut copies) = tokio::sync::mpsc::channel(1);
     // A new stream would first wait for the search for active ones.
     push(&store, "a", &[(0, "first")]).await;
     store.set_replicate(Arc::new(Followers(sender)));

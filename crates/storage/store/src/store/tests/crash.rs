@@ -84,9 +84,11 @@ async fn checkpoints_of_an_old_log_do_not_apply_to_a_new_one() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn two_stores_with_one_bucket_share_their_blocks() {
-    let (here, mut there) = (TestSetup::new(), TestSetup::new());
+    let here = TestSetup::new();
+    let mut there = TestSetup::new();
     there.bucket = here.bucket.clone();
-    let (first, second) = (here.open().await, there.open().await);
+    let first = here.open().await;
+    let second = there.open().await;
     for ts_ns in 0..20 {
         push(&first, "a", &[(ts_ns, "here")]).await;
         push(&second, "a", &[(ts_ns, "there"), (ts_ns, "here")]).await;

@@ -76,7 +76,8 @@ async fn a_damaged_or_missing_block_costs_its_own_rows_alone() {
     setup.bucket.delete(&meta.name).await.unwrap();
     assert_eq!(query(&store).await, (2, vec![warning.clone()]));
     let partial = model::PartialResponse::default();
-    let (tenant, range) = (Tenant::single(), TimeRange::ALL);
+    let tenant = Tenant::single();
+    let range = TimeRange::ALL;
     let all = StreamQuery {
         tenant,
         signal: Signal::Line,
@@ -107,7 +108,8 @@ async fn damaged_filters_cost_no_rows() {
     let mut query = selection(Direction::Forward);
     let needle = model::Needle::text(text(0).as_bytes());
     query.predicates = vec![model::Predicate::Line(model::LineFilter { negated: false, any: vec![needle] })];
-    let (stats, rows) = (query.stats.clone(), runs(&store, query).await);
+    let stats = query.stats.clone();
+    let rows = runs(&store, query).await;
     assert_eq!(rows.iter().map(|run| run.rows.len()).sum::<usize>(), 1);
     let skipped = stats.pages_skipped.load(std::sync::atomic::Ordering::Relaxed);
     // All pages but the damaged one, with one in each of the two other blocks.
@@ -183,7 +185,8 @@ async fn blocks_that_another_node_has_compacted_and_deleted_are_not_lost() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_damaged_response_leaves_the_cache_once_its_object_is_found_intact() {
-    let (setup, cache) = (TestSetup::new(), tempfile::tempdir().unwrap());
+    let setup = TestSetup::new();
+    let cache = tempfile::tempdir().unwrap();
     let store = setup.open().await;
     push(&store, "a", &[(1, "row")]).await;
     store.flush(None).await.unwrap();

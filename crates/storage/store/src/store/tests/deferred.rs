@@ -18,8 +18,8 @@ async fn fill_with(setup: &TestSetup, suffix: impl Fn(u64) -> String) {
     let line = |row: u64| {
         let random = xxhash_rust::xxh3::xxh3_128(&row.to_le_bytes());
         let [a, b, c, d] = [0, 16, 32, 48].map(|shift| (random >> shift) as u16);
-        let (id, level) =
-            (xxhash_rust::xxh3::xxh3_128(&random.to_le_bytes()), ["info", "warn"][a as usize % 2]);
+        let id = xxhash_rust::xxh3::xxh3_128(&random.to_le_bytes());
+        let level = ["info", "warn"][a as usize % 2];
         let ts_ns = NOW_NS + (row << 20) as i64 + i64::from(b);
         (ts_ns, format!("level={level} id={id:032x} a={a} b={b} c={c} d={d}{}", suffix(row)))
     };
@@ -50,7 +50,8 @@ fn counting(fields: &[&str], text: Option<&str>, width_ns: i64) -> Selection {
 
 /// Number of rows by time and body, and the work for them.
 async fn counts(store: &Store, selection: &Selection) -> (BTreeMap<(i64, Vec<u8>), u32>, ScanCounts) {
-    let (selection, mut counts) = (Selection { stats: Arc::default(), ..selection.clone() }, BTreeMap::new());
+    let selection = Selection { stats: Arc::default(), ..selection.clone() };
+    let mut counts = BTreeMap::new();
     let stats = selection.stats.clone();
     for run in runs(store, selection).await {
         let rows = run.rows.as_ref();
@@ -71,7 +72,8 @@ async fn counts_over_a_directory_fetch_only_the_large_sections_that_they_read() 
 
 #[tokio::test(flavor = "multi_thread")]
 async fn counts_over_the_disk_cache_fetch_only_the_large_sections_that_they_read() {
-    let (mut local, cache) = (TestSetup::new(), tempfile::tempdir().unwrap());
+    let mut local = TestSetup::new();
+    let cache = tempfile::tempdir().unwrap();
     local.bucket = local.bucket.reconnect_with_cache(cache.path()).unwrap();
     check_sections(&local).await;
 }
@@ -81,7 +83,8 @@ async fn check_sections(local: &TestSetup) {
     let remote = TestSetup::new();
     fill(&remote).await;
     fill(local).await;
-    let (remote, day_ns) = (remote.open().await, 86_400 * SECOND_NS);
+    let remote = remote.open().await;
+    let day_ns = 86_400 * SECOND_NS;
     let everything = counts(&remote, &selection(Direction::Forward)).await;
     // Each with the greatest percentage of the page that it may fetch.
     for (selection, percent_max) in [

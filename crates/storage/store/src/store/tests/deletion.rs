@@ -134,7 +134,8 @@ async fn rows_that_are_loaded_after_a_deletion_outlive_a_restart() {
     store.append(later.build()).await.unwrap();
     kill(store).await;
 
-    let (store, deletion) = (setup.open().await, deletion_until("secret", NOW_NS));
+    let store = setup.open().await;
+    let deletion = deletion_until("secret", NOW_NS);
     assert_eq!(remaining(&store, &deletion).await, ["secret again"]);
     assert_eq!(store.delete(deletion).await.unwrap(), 1);
     assert_eq!(texts(&store).await, ["secret again"]);

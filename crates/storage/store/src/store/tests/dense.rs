@@ -56,7 +56,8 @@ async fn an_old_block_is_rewritten_once() {
     let setup = setup();
     let store = setup.open().await;
     flush_block(&store, true).await;
-    let (usual, rows) = (only_block(&store), texts(&store).await);
+    let usual = only_block(&store);
+    let rows = texts(&store).await;
     setup.clock.advance(DAY_NS - 1);
     assert_eq!(compacted(&store).await, usual, "the block is not old yet");
     setup.clock.advance(1);
@@ -142,7 +143,8 @@ async fn old_blocks_are_merged_if_the_encoding_pays_or_they_are_many() {
         kill(store).await;
 
         // The next process could read none of these blocks, so it must not try.
-        let (store, mut failed) = (setup.open().await, hashbrown::HashSet::new());
+        let store = setup.open().await;
+        let mut failed = hashbrown::HashSet::new();
         for object in setup.bucket.list("fake").await.unwrap() {
             setup.bucket.delete(&object.name).await.unwrap();
         }
@@ -188,7 +190,8 @@ async fn deletions_and_merges_keep_the_encoding() {
     let store = setup.open().await;
     flush_block(&store, true).await;
     setup.clock.advance(DAY_NS);
-    let (dense, mut rows) = (compacted(&store).await, texts(&store).await);
+    let dense = compacted(&store).await;
+    let mut rows = texts(&store).await;
     assert_eq!(store.delete(deletion("secret")).await.unwrap(), 1);
     rows.remove(5);
     let remaining = only_block(&store);
@@ -261,7 +264,8 @@ async fn a_missing_block_is_tried_once() {
     let setup = setup();
     let store = setup.open().await;
     flush_block(&store, true).await;
-    let (usual, mut failed) = (only_block(&store), hashbrown::HashSet::new());
+    let usual = only_block(&store);
+    let mut failed = hashbrown::HashSet::new();
     setup.bucket.delete(&usual.name).await.unwrap();
     setup.clock.advance(DAY_NS);
     let replaced = store.engine.encode_old_blocks(crate::compact::CompactionMode::Forced, &mut failed).await;

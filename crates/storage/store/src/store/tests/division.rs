@@ -60,8 +60,9 @@ impl Cluster {
     }
 
     async fn start(&self, at: usize) -> Store {
-        let (ranks, mut shared, mut config) =
-            (self.ranks.clone(), self.setup.shared(), self.setup.config.clone());
+        let ranks = self.ranks.clone();
+        let mut shared = self.setup.shared();
+        let mut config = self.setup.config.clone();
         config.common.path_prefix = format!("{}/{at}", config.common.path_prefix);
         shared.config = Arc::new(config);
         shared.part_policy =
@@ -155,7 +156,8 @@ impl Cluster {
     }
 
     async fn step(&mut self, random: &mut StdRng, number: i64) {
-        let (at, time_ns) = (random.random_range(0..=COMPACTORS), midnight_ns(random.random_range(1..DAYS)));
+        let at = random.random_range(0..=COMPACTORS);
+        let time_ns = midnight_ns(random.random_range(1..DAYS));
         let word = ["red", "green", "blue"][random.random_range(0..3)];
         match random.random_range(0..16) {
             // Blocks around midnight share a time with those of the next day.
@@ -197,7 +199,8 @@ impl Cluster {
 async fn rows_and_their_order_do_not_depend_on_who_owns_a_day() {
     for seed in 0..std::env::var("PROPTEST_CASES").map_or(2, |cases| cases.parse().unwrap()) {
         println!("seed {seed}");
-        let (mut cluster, mut random) = (Cluster::new(TestSetup::new()).await, StdRng::seed_from_u64(seed));
+        let mut cluster = Cluster::new(TestSetup::new()).await;
+        let mut random = StdRng::seed_from_u64(seed);
         cluster.write_outline().await;
         for number in 2 * DAYS..200 {
             cluster.step(&mut random, number).await;
@@ -207,7 +210,8 @@ async fn rows_and_their_order_do_not_depend_on_who_owns_a_day() {
             cluster.pass(3 * HOUR_NS).await;
             cluster.maintain().await;
         }
-        let (leader, now_ns) = (&cluster.stores[0].engine, cluster.setup.clock.now_ns());
+        let leader = &cluster.stores[0].engine;
+        let now_ns = cluster.setup.clock.now_ns();
         assert_eq!(
             leader.mark_orphans(i64::MAX).await.unwrap(),
             0,
@@ -267,7 +271,8 @@ async fn a_search_for_an_id_reads_only_the_parts_with_a_hit_or_an_unindexed_bloc
         store.engine.maintain_key_indexes(Background).await.unwrap();
     }
     // The next owner replaces a damaged coverage.
-    let (bucket, objects) = (cluster.setup.bucket.clone(), cluster.setup.bucket.list("keys").await.unwrap());
+    let bucket = cluster.setup.bucket.clone();
+    let objects = cluster.setup.bucket.list("keys").await.unwrap();
     let coverage = objects.iter().rfind(|object| object.name.ends_with(".coverage")).unwrap();
     bucket.delete(&coverage.name).await.unwrap();
     bucket.create(&coverage.name, vec![0; 64].into()).await.unwrap();

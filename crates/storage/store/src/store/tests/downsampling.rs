@@ -54,7 +54,8 @@ async fn fill(store: &Store) {
 }
 
 async fn answer(store: &Arc<Store>, text: &str) -> Vec<MetricSeries> {
-    let (start_ns, end_ns) = (START_NS + HOUR_NS, START_NS + 6 * HOUR_NS - MINUTE_NS);
+    let start_ns = START_NS + HOUR_NS;
+    let end_ns = START_NS + 6 * HOUR_NS - MINUTE_NS;
     answer_at(store, text, Steps { start_ns, end_ns, step_ns: 7 * MINUTE_NS }).await
 }
 
@@ -81,12 +82,14 @@ async fn outcome(store: &Arc<Store>, text: &str, steps: Steps) -> MetricOutcome 
 /// Largest difference between two answers at the same time, as a part of the largest value.
 fn difference(before: &[MetricSeries], after: &[MetricSeries]) -> f64 {
     assert_eq!(before.len(), after.len());
-    let (mut largest, mut difference) = (0f64, 0f64);
+    let mut largest = 0f64;
+    let mut difference = 0f64;
     for (before, after) in before.iter().zip(after) {
         assert_eq!((&before.labels, before.points.len()), (&after.labels, after.points.len()));
         for ((ts_ns, before), (other_ns, after)) in before.points.iter().zip(&after.points) {
             assert_eq!(ts_ns, other_ns);
-            let (before, after) = (before.float().unwrap(), after.float().unwrap());
+            let before = before.float().unwrap();
+            let after = after.float().unwrap();
             largest = largest.max(before.abs());
             difference = difference.max((before - after).abs());
         }

@@ -32,7 +32,9 @@ async fn a_full_log_is_emptied_and_accepts_rows_again() {
     setup.config.ingester.wal.dir = disk.0.path().join("wal").display().to_string();
     let store = setup.open().await;
     let text = noise(120_000);
-    let (mut accepted, mut refusals, began) = (Vec::new(), 0, Instant::now());
+    let mut accepted = Vec::new();
+    let mut refusals = 0;
+    let began = Instant::now();
     // Three times as much as the disk holds. Several clients retry all the time.
     while accepted.len() < 60 {
         let ts_ns = accepted.len() as i64;

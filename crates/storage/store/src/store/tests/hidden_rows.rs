@@ -30,7 +30,8 @@ struct TestDeletion {
 impl TestDeletion {
     fn new(apps: &str, range: TimeRange, predicate: Option<Predicate>) -> Arc<Self> {
         let matchers = vec![Matcher::new("app", MatchOp::Regex, apps).unwrap()];
-        let (id, tested_rows) = (DeletionId::unique(), AtomicUsize::new(0));
+        let id = DeletionId::unique();
+        let tested_rows = AtomicUsize::new(0);
         Arc::new(Self { id, tenant: Tenant::single(), range, matchers, predicate, tested_rows })
     }
 }
@@ -101,11 +102,12 @@ async fn push_rows(store: &Store, signal: Signal, numbers: std::ops::Range<i64>)
     let mut batch = BatchBuilder::new(Tenant::single(), signal, NOW_NS);
     for (at, app) in (0..).zip(APPS) {
         for number in numbers.clone() {
-            let (user, level) =
-                ((number * 7 + at) % 23, ["info", "warn", "error"][(number % 5 % 3) as usize]);
+            let user = (number * 7 + at) % 23;
+            let level = ["info", "warn", "error"][(number % 5 % 3) as usize];
             let ts_ns =
                 START_NS + if signal == Signal::Sample { number * 2 } else { number / 2 * 4 } * SECOND_NS;
-            let (name, mut body) = (format!("u{user}"), Vec::new());
+            let name = format!("u{user}");
+            let mut body = Vec::new();
             let metadata = match signal {
                 Signal::Line => {
                     // Only a page that compresses badly enough can afford a table of counts.
@@ -119,8 +121,8 @@ async fn push_rows(store: &Store, signal: Signal, numbers: std::ops::Range<i64>)
                     Labels::default()
                 }
                 Signal::Span => {
-                    let (trace_id, span_id) =
-                        ((number as u128 + 1).to_be_bytes(), (number + 1).to_be_bytes());
+                    let trace_id = (number as u128 + 1).to_be_bytes();
+                    let span_id = (number + 1).to_be_bytes();
                     Span { trace_id, span_id, start_ns: ts_ns, duration_ns: number, ..Span::default() }
                         .encode_body(&mut body);
                     Labels::from_pairs([("user", name.as_str())])
@@ -194,7 +196,8 @@ impl Needs {
             }
             let rows = rows.with_texts();
             for (at, row) in rows.rows().enumerate() {
-                let (text, cell_ns) = (String::from_utf8_lossy(row.body), GRID.cell_end_ns(row.ts_ns));
+                let text = String::from_utf8_lossy(row.body);
+                let cell_ns = GRID.cell_end_ns(row.ts_ns);
                 let key = match self {
                     Self::Count | Self::CountOfPhrase => (cell_ns, String::new()),
                     Self::CountByLevel => (cell_ns, row.metadata.get(DETECTED_LEVEL).unwrap().to_owned()),
@@ -233,7 +236,8 @@ async fn check(
     for deletion in deletions {
         deletion.tested_rows.store(0, Relaxed);
     }
-    let (stats, range) = (selection.stats.clone(), selection.range);
+    let stats = selection.stats.clone();
+    let range = selection.range;
     let found = store.select_remaining(selection, all).map(|run| run.unwrap()).collect().await;
     assert_eq!(needs.result(found), expected, "{needs:?} in {range:?}");
     (ScanCounts::from(&*stats), deletions.iter().map(|deletion| deletion.tested_rows.load(Relaxed)).sum())
@@ -256,7 +260,8 @@ async fn results_equal_those_of_testing_every_row_while_deletions_come_and_go() 
         (Signal::Span, &[Needs::Durations]),
     ] {
         let setup = TestSetup::new();
-        let (store, mut dice) = (open(&setup, signal).await, Dice(1));
+        let store = open(&setup, signal).await;
+        let mut dice = Dice(1);
         // The second and the third block overlap, and the last rows stay in the head.
         for numbers in [0..300, 300..450, 440..560] {
             push_rows(&store, signal, numbers).await;

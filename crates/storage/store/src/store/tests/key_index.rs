@@ -34,8 +34,8 @@ fn lines(day: i64) -> Vec<String> {
 /// Writes a block for each of `days`.
 async fn write(store: &Store, days: std::ops::Range<i64>) {
     for day in days {
-        let (lines, metadata) =
-            (lines(day), Labels::from_pairs([(&*format!("name{}", day % 5), &*id(day, 4))]));
+        let lines = lines(day);
+        let metadata = Labels::from_pairs([(&*format!("name{}", day % 5), &*id(day, 4))]);
         let rows = (0..).zip(&lines).map(|(at, line)| RowRef {
             ts_ns: NOW_NS - day * DAY_NS + at,
             body: line.as_bytes(),
@@ -87,7 +87,8 @@ async fn check(store: &Store, days: std::ops::Range<i64>) {
             }
         }
     }
-    let (one, other) = (id(1, 2), id(22, 3));
+    let one = id(1, 2);
+    let other = id(22, 3);
     let either = all.iter().filter(|line| line.contains(&one) || line.contains(&other)).count();
     assert_eq!(cost(store, containing(&[&one, &other], false)).await.0, either);
     assert_eq!(cost(store, containing(&[&one, &other], true)).await.0, all.len() - either);
@@ -222,7 +223,8 @@ async fn check_apps(store: &Store, days: std::ops::Range<i64>, stored_days: i64)
     expected.sort();
     assert_eq!(store.label_values(query.clone(), "app").await.unwrap(), expected);
     assert_eq!(store.label_names(query.clone()).await.unwrap(), ["app"]);
-    let (part, texts) = (Arc::new(crate::label_set::LabelPart::Values("app".to_owned())), Arc::default());
+    let part = Arc::new(crate::label_set::LabelPart::Values("app".to_owned()));
+    let texts = Arc::default();
     crate::key_index::find_label_texts(
         &store.engine,
         (&query.tenant, range),
@@ -325,7 +327,8 @@ async fn spans_that_were_indexed_without_periods_are_indexed_once_more() {
     };
     let store = open().await;
     for day in 2..12u8 {
-        let (duration_ns, mut body) = (if day == 9 { 10 * DAY_NS } else { 1 }, Vec::new());
+        let duration_ns = if day == 9 { 10 * DAY_NS } else { 1 };
+        let mut body = Vec::new();
         model::span::Span { trace_id: [day; 16], duration_ns, ..Default::default() }.encode_body(&mut body);
         let row = RowRef { ts_ns: NOW_NS - i64::from(day) * DAY_NS, body: &body, metadata: LabelsRef::EMPTY };
         let mut batch = BatchBuilder::new(Tenant::single(), Signal::Span, NOW_NS);

@@ -56,7 +56,8 @@ struct Metrics {
 }
 
 fn rule(without: &str) -> AggregationRule {
-    let (selector, without) = (r#"{job="shop"}"#.to_owned(), vec![without.to_owned()]);
+    let selector = r#"{job="shop"}"#.to_owned();
+    let without = vec![without.to_owned()];
     AggregationRule { selector, without, after: Period(30 * DAY_NS), ..AggregationRule::default() }
 }
 
@@ -64,7 +65,8 @@ fn rule(without: &str) -> AggregationRule {
 fn scrape(pod: i64, at: i64) -> [(&'static str, (&'static str, &'static str), Sample); 6] {
     let served = |at: i64| (100.0 * at as f64 + 600.0 * (at as f64 / 20.0).sin()).round();
     let started = at - (at + 37 * pod).rem_euclid(170) - 1;
-    let (count, fast) = (served(at) - served(started), ((at - started) * (55 + pod)) as f64);
+    let count = served(at) - served(started);
+    let fast = ((at - started) * (55 + pod)) as f64;
     let positive = Buckets { spans: vec![(1, 2)], counts: vec![fast, count - fast] };
     let native = Histogram { count, sum: 2.0 * count, is_integer: true, positive, ..Histogram::default() };
     [
@@ -89,7 +91,9 @@ impl Metrics {
     async fn new() -> Self {
         let limits =
             Arc::new(Mutex::new(Limits { label_aggregation: vec![rule("pod")], ..Limits::default() }));
-        let (mut setup, pins, current) = (TestSetup::new(), Arc::default(), limits.clone());
+        let mut setup = TestSetup::new();
+        let pins = Arc::default();
+        let current = limits.clone();
         setup.limits = Arc::new(move |_| Arc::new(current.lock().clone()));
         let metrics = Self { store: open(&setup, &pins).await, setup, limits, pins };
         for (pod, scrapes) in [(0, -240..50), (1, SCRAPES), (0, -30..240), (2, -240..-70), (3, 61..240)] {
@@ -110,7 +114,8 @@ impl Metrics {
                 model::RowColumns::from_rows(stream.rows()),
             )
         });
-        let (engine, received_ns) = (&self.store.engine, batch.received_ns()..=batch.received_ns());
+        let engine = &self.store.engine;
+        let received_ns = batch.received_ns()..=batch.received_ns();
         let (meta, bytes) =
             crate::block::build(Tenant::single(), Signal::Sample, streams.collect(), received_ns).unwrap();
         engine.put_block(&meta, bytes).await.unwrap();
@@ -130,7 +135,8 @@ impl Metrics {
                 let ts_ns = MIDNIGHT_NS + (15 * at + 3 * pod + 2) * SECOND_NS;
                 batch.add_row(RowRef { ts_ns, body: &body, metadata: LabelsRef::EMPTY });
             }
-            let (pod, zone) = (pod.to_string(), (pod % 2).to_string());
+            let zone = (pod % 2).to_string();
+            let pod = pod.to_string();
             let pairs = [("__name__", name), ("job", "shop"), ("pod", &pod), ("zone", &zone), label];
             batch.end_stream(Labels::from_pairs(pairs).as_ref());
         }
@@ -142,7 +148,8 @@ impl Metrics {
     }
 
     async fn points(&self, text: &str, minutes: i64, step_ns: i64) -> Points {
-        let (start_ns, end_ns) = (MIDNIGHT_NS - minutes * MINUTE_NS, MIDNIGHT_NS + minutes * MINUTE_NS);
+        let start_ns = MIDNIGHT_NS - minutes * MINUTE_NS;
+        let end_ns = MIDNIGHT_NS + minutes * MINUTE_NS;
         let query = MetricQuery {
             tenants: vec![Tenant::single()],
             text: text.to_owned(),
@@ -208,7 +215,8 @@ fn compare(text: &str, before: &Points, after: &Points, allowed: std::ops::Range
 async fn sums_agree_at_the_border_to_raw_data_and_between_days() {
     let metrics = Metrics::new().await;
     let each_second = async || metrics.points(QUERIES[0].0, 6, SECOND_NS).await;
-    let (before, border) = (metrics.answers().await, each_second().await);
+    let before = metrics.answers().await;
+    let border = each_second().await;
     assert_eq!(metrics.aggregate(FIRST_DAY_DUE_NS - 1).await, 0);
     for (now_ns, pods) in [(FIRST_DAY_DUE_NS, "013"), (NOW_NS, "")] {
         assert_eq!(metrics.aggregate(now_ns).await, 15);
@@ -226,7 +234,8 @@ async fn sums_agree_at_the_border_to_raw_data_and_between_days() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn late_series_count_once_and_repeated_ones_not_again() {
-    let (metrics, raw) = (Metrics::new().await, Metrics::new().await);
+    let metrics = Metrics::new().await;
+    let raw = Metrics::new().await;
     raw.write(4, SCRAPES).await;
     let before = raw.answers().await;
     metrics.aggregate(NOW_NS).await;
@@ -245,7 +254,8 @@ async fn late_series_count_once_and_repeated_ones_not_again() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn repeated_samples_are_rejected_even_without_the_rule_and_new_ones_are_stored() {
-    let (metrics, raw) = (Metrics::new().await, Metrics::new().await);
+    let metrics = Metrics::new().await;
+    let raw = Metrics::new().await;
     raw.write(4, SCRAPES).await;
     metrics.aggregate(NOW_NS).await;
     metrics.limits.lock().label_aggregation.clear();
@@ -277,7 +287,8 @@ async fn a_counter_keeps_its_labels_on_both_sides_of_a_gap_of_whole_days() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_crash_changes_nothing_and_little_memory_suffices() {
     let mut metrics = Metrics::new().await;
-    let (before, engine) = (metrics.answers().await, metrics.store.engine.clone());
+    let before = metrics.answers().await;
+    let engine = metrics.store.engine.clone();
     engine.sync_points.stop_at(Some(SyncPoint::BlockPut));
     tokio::select! {
         _ = metrics.aggregate(NOW_NS) => panic!("no block was put"),
@@ -317,7 +328,8 @@ async fn deletes_policies_retention_rules_and_pins_keep_their_labels() {
     assert_eq!((metrics.aggregate(NOW_NS).await, metrics.skipped("access_policy")), (0, 12.0));
     metrics.limits.lock().label_aggregation = vec![rule("pod")];
 
-    let (selector, signal) = (r#"{pod="3"}"#.to_owned(), "metrics".to_owned());
+    let selector = r#"{pod="3"}"#.to_owned();
+    let signal = "metrics".to_owned();
     let kept =
         StreamRetention { selector, signal, period: Period(90 * DAY_NS), ..StreamRetention::default() };
     metrics.limits.lock().retention_stream = vec![kept];
@@ -346,7 +358,9 @@ async fn downsampling_spares_pins_and_works_before_and_after_aggregation() {
     metrics.pin();
     let pin = metrics.pins.0.lock().0[0].clone();
     let pinned_rows = async || {
-        let (signal, range, matchers) = (Signal::Sample, pin.range, pin.matchers.clone());
+        let signal = Signal::Sample;
+        let range = pin.range;
+        let matchers = pin.matchers.clone();
         let pinned = Selection { signal, range, matchers, ..selection(Direction::Forward) };
         runs(&metrics.store, pinned).await.iter().map(|run| run.rows.ts_ns().len()).sum::<usize>()
     };
@@ -367,7 +381,8 @@ async fn a_sum_remembers_thousands_of_members() {
         let mut batch = BatchBuilder::new(Tenant::single(), Signal::Sample, received_ns);
         for (name, pods) in [("up", 2500), ("thread_count", 1)] {
             for pod in (0..pods).map(|pod: u32| pod.to_string()) {
-                let (ts_ns, body) = (MIDNIGHT_NS - HOUR_NS, model::sample::float_body(1.0));
+                let ts_ns = MIDNIGHT_NS - HOUR_NS;
+                let body = model::sample::float_body(1.0);
                 batch.add_row(RowRef { ts_ns, body: &body, metadata: LabelsRef::EMPTY });
                 batch.end_stream(
                     Labels::from_pairs([("__name__", name), ("job", "shop"), ("pod", &pod)]).as_ref(),
@@ -387,7 +402,8 @@ async fn write_days(metrics: &Metrics, name: &str, sample: impl Fn(f64) -> Sampl
     let mut batch = BatchBuilder::new(Tenant::single(), Signal::Sample, NOW_NS);
     for pod in ["0", "1"] {
         for at in 0..3 * 144 {
-            let (ts_ns, mut body) = (MIDNIGHT_NS - DAY_NS + (10 * at + 1) * MINUTE_NS, Vec::new());
+            let ts_ns = MIDNIGHT_NS - DAY_NS + (10 * at + 1) * MINUTE_NS;
+            let mut body = Vec::new();
             sample(at as f64).encode(&mut body);
             batch.add_row(RowRef { ts_ns, body: &body, metadata: LabelsRef::EMPTY });
         }
@@ -487,15 +503,16 @@ async fn an_aggregated_day_between_a_pinned_and_a_recent_one_counts_once() {
 async fn a_pinned_sum_that_has_lost_its_record_still_rejects_its_members() {
     let metrics = Metrics::new().await;
     metrics.aggregate(NOW_NS).await;
-    let (engine, range) =
-        (&metrics.store.engine, TimeRange::new(MIDNIGHT_NS - HOUR_NS, MIDNIGHT_NS - 10 * MINUTE_NS));
+    let engine = &metrics.store.engine;
+    let range = TimeRange::new(MIDNIGHT_NS - HOUR_NS, MIDNIGHT_NS - 10 * MINUTE_NS);
     let pinned =
         PinnedRows(vec![Arc::new(PinnedSelection { hash: 1, range, matchers: Vec::new(), predicate: None })]);
     for meta in engine.catalogue.state().blocks(&Tenant::single(), TimeRange::ALL) {
         let expired = crate::retention_rules::RowRetention::all(&meta);
         engine.trim(&meta, expired, pinned.clone(), CompactionMode::Forced).await.unwrap();
     }
-    let (before, batch) = (metrics.answers().await, Metrics::batch(1, -120..-80));
+    let before = metrics.answers().await;
+    let batch = Metrics::batch(1, -120..-80);
     // It is unknown whether the sum has these samples, so an import is told, too.
     for batch in [batch.clone(), batch.into_import()] {
         let error = metrics.store.append(batch).await.unwrap_err();

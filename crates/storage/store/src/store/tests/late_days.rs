@@ -7,7 +7,8 @@ use model::late_days::LateDaysQuery;
 #[tokio::test(flavor = "multi_thread")]
 async fn only_days_with_late_rows_are_found() {
     let setup = TestSetup::new();
-    let (store, today) = (setup.open().await, NOW_NS / DAY_NS);
+    let store = setup.open().await;
+    let today = NOW_NS / DAY_NS;
     let late_days = async |delay_ns, received_after_ns| {
         let range = TimeRange::new((today - 20) * DAY_NS, today * DAY_NS);
         let query = LateDaysQuery { tenant: Tenant::single(), range, delay_ns, received_after_ns };

@@ -16,7 +16,8 @@ fn copy_files(from: &Path, to: &Path) {
 #[tokio::test(flavor = "multi_thread")]
 async fn checkpoints_from_after_a_snapshot_cover_no_new_records() {
     let setup = TestSetup::new();
-    let (log, snapshot) = (setup.config.wal_directory().join("logs"), setup.dir.path().join("snapshot"));
+    let log = setup.config.wal_directory().join("logs");
+    let snapshot = setup.dir.path().join("snapshot");
     let store = setup.open().await;
     push(&store, "a", &[(1, "early")]).await;
     copy_files(&log, &snapshot);

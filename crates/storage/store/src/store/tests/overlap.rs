@@ -32,9 +32,11 @@ async fn count(store: &Store, selection: Selection, grid: TimeGrid, by_level: bo
     let names = Some(vec!["app".to_owned()]);
     let reduction = Some(Arc::new(Reduction { fields, names, grid: Some(grid), ..Reduction::default() }));
     let projection = Projection { body: by_level, metadata: false };
-    let (stats, mut counts) = (selection.stats.clone(), Counts::new());
+    let stats = selection.stats.clone();
+    let mut counts = Counts::new();
     for run in runs(store, Selection { projection, reduction, ..selection }).await {
-        let (app, rows) = (run.stream.labels.get("app").unwrap(), run.rows.as_ref());
+        let app = run.stream.labels.get("app").unwrap();
+        let rows = run.rows.as_ref();
         for (at, row) in rows.rows().enumerate() {
             let text = String::from_utf8_lossy(row.body);
             let level = text.split(' ').find_map(|field| field.strip_prefix("level=")).unwrap_or("");
@@ -77,7 +79,8 @@ async fn a_count_compares_only_the_times_of_a_page_that_overlap() {
         assert_eq!(work.pages_read + work.pages_counted, work.pages_considered);
     }
     let reduction = Reduction { names: Some(Vec::new()), grid: Some(grid), ..Reduction::default() };
-    let (reduction, projection) = (Some(Arc::new(reduction)), Projection { body: false, metadata: false });
+    let reduction = Some(Arc::new(reduction));
+    let projection = Projection { body: false, metadata: false };
     let runs = runs(&store, Selection { reduction, projection, ..selection(Direction::Forward) }).await;
     let returned: usize = runs.iter().map(|run| run.rows.len()).sum();
     assert!(returned < 200, "{returned} of {} rows were returned one by one", rows.len());
@@ -86,7 +89,8 @@ async fn a_count_compares_only_the_times_of_a_page_that_overlap() {
 #[tokio::test]
 async fn blocks_that_overlap_without_a_common_time_are_counted_apart() {
     let setup = TestSetup::new();
-    let (store, mut rows) = (setup.open().await, BTreeSet::new());
+    let store = setup.open().await;
+    let mut rows = BTreeSet::new();
     for first in [0, 2] {
         for app in APPS {
             push_numbers(&store, app, (first..8_000).step_by(4)).await;
@@ -99,7 +103,8 @@ async fn blocks_that_overlap_without_a_common_time_are_counted_apart() {
     let expected = naive_count(&rows, selected.range, grid, false);
     assert_eq!(count(&store, selected, grid, false).await.0, expected);
     let reduction = Reduction { names: Some(Vec::new()), grid: Some(grid), ..Reduction::default() };
-    let (reduction, projection) = (Some(Arc::new(reduction)), Projection { body: false, metadata: false });
+    let reduction = Some(Arc::new(reduction));
+    let projection = Projection { body: false, metadata: false };
     let again = Selection { reduction, projection, ..selection(Direction::Forward) };
     let stats = again.stats.clone();
     let returned: usize = runs(&store, again).await.iter().map(|run| run.rows.len()).sum();
@@ -138,7 +143,8 @@ proptest! {
     ) {
         tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap().block_on(async {
             let setup = TestSetup::new();
-            let (store, mut rows) = (setup.open().await, BTreeSet::new());
+            let store = setup.open().await;
+            let mut rows = BTreeSet::new();
             for (at, source) in sources.iter().enumerate() {
                 for (app, (numbers, step)) in APPS.into_iter().zip(source) {
                     push_numbers(&store, app, numbers.clone().step_by(*step)).await;
@@ -162,7 +168,8 @@ proptest! {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_row_limit_keeps_the_order_of_repeated_rows_of_one_time() {
     let setup = TestSetup::new();
-    let (store, rows) = (setup.open().await, [(NOW_NS, "first"), (NOW_NS, "last")]);
+    let store = setup.open().await;
+    let rows = [(NOW_NS, "first"), (NOW_NS, "last")];
     push(&store, "a", &rows).await;
     store.flush(None).await.unwrap();
     push(&store, "a", &rows).await;

@@ -58,7 +58,8 @@ async fn stored(store: &Store) -> BTreeSet<(String, i64, String)> {
 async fn write_random_blocks(store: &Store, random: &mut impl FnMut(u64) -> i64) {
     let text = noise(1 << 18);
     for _ in 0..=random(4) {
-        let (newest_ns, minutes) = (NOW_NS - random(72) * HOUR_NS, [60, 1440, 10_080][random(3) as usize]);
+        let newest_ns = NOW_NS - random(72) * HOUR_NS;
+        let minutes = [60, 1440, 10_080][random(3) as usize];
         for app in ["a", "b"] {
             let row =
                 |_| (newest_ns - random(minutes) * 60 * SECOND_NS, &text[random(250_000) as usize..][..1000]);
@@ -70,7 +71,8 @@ async fn write_random_blocks(store: &Store, random: &mut impl FnMut(u64) -> i64)
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_preview_equals_the_deletion() {
-    let (mut estimates, mut misses) = (0, 0);
+    let mut estimates = 0;
+    let mut misses = 0;
     for seed in 0..48u64 {
         let mut state = seed;
         let mut random = |end: u64| {
@@ -90,7 +92,8 @@ async fn the_preview_equals_the_deletion() {
         let (store, pins) = open(&setup, Vec::from_iter(pin)).await;
         write_random_blocks(&store, &mut random).await;
 
-        let (settings, parse) = ((&setup.config, &setup.limits), row_selector::parse_row_selector);
+        let settings = (&setup.config, &setup.limits);
+        let parse = row_selector::parse_row_selector;
         let found = crate::expired_rows(&setup.bucket, Signal::Line, settings, parse, Some(&*pins), NOW_NS);
         let found = found.await.unwrap().pop();
         let (predicted, is_estimate) = found.map_or((0, false), |found| (found.rows, found.is_estimate));
@@ -189,7 +192,8 @@ fn first_hour() -> Vec<TestPin> {
 #[tokio::test(flavor = "multi_thread")]
 async fn age_size_and_free_space_leave_only_pinned_rows_and_wait_for_unreadable_pins() {
     for reason in ["age", "selector", "metadata", "size", "free space"] {
-        let (mut setup, mut limits) = (TestSetup::new(), Limits::default());
+        let mut setup = TestSetup::new();
+        let mut limits = Limits::default();
         match reason {
             "age" => limits.retention_period = Period(DAY_NS),
             "selector" => limits.retention_stream = vec![rule(r#"{app=~".+"}"#, 1)],
@@ -252,7 +256,8 @@ async fn a_missing_block_is_lost_unless_it_has_expired_and_has_no_pin() {
         let meta = state.all_blocks().next().unwrap();
         setup.bucket.delete(&meta.name).await.unwrap();
 
-        let (error, completeness) = (base::Error::corrupt("missing"), model::Completeness::REQUIRED);
+        let error = base::Error::corrupt("missing");
+        let completeness = model::Completeness::REQUIRED;
         let is_reported = store.engine.skip_unreadable(meta, error, &completeness).await.is_err();
         store.engine.lost_blocks.note_listing(&state, &[]);
         store.engine.check_lost_blocks().await.unwrap();

@@ -17,7 +17,8 @@ const PAGE_BYTES_MAX: usize = 15_000;
 
 /// Writes blocks that follow each other in time.
 async fn fill(setup: &TestSetup) {
-    let (store, text) = (setup.open().await, noise(10_000) + &"x".repeat(50_000));
+    let store = setup.open().await;
+    let text = noise(10_000) + &"x".repeat(50_000);
     for block in 0..BLOCKS {
         for stream in 0..STREAMS {
             let rows = Vec::from_iter((0..ROWS).map(|row| (NOW_NS + block * ROWS + row, text.as_str())));
@@ -50,7 +51,8 @@ async fn a_scan_reads_ahead_as_far_as_the_memory_allows() {
         [(1 << 30, 1 << 30, true), (1 << 20, 1 << 30, false), (1 << 30, 7 << 20, false)]
     {
         setup.config.trefoil.query_memory = ByteSize(query_memory);
-        let (store, budget) = (setup.open().await, ByteBudget::new("query", budget_bytes));
+        let store = setup.open().await;
+        let budget = ByteBudget::new("query", budget_bytes);
         let work = scan(&store, Selection { budget: budget.clone(), ..limited() }).await;
         assert_eq!(work.bucket_requests < PAGES + BLOCKS as u64, reads_ahead, "{work:?}");
         assert_eq!((budget.used_bytes(), store.engine.block_cache.read_ahead_memory().used_bytes()), (0, 0));
@@ -63,7 +65,8 @@ async fn a_limited_scan_of_a_disk_does_not_open_blocks_that_it_may_not_need() {
     let mut setup = TestSetup::new();
     setup.bucket = Bucket::open(&setup.config, &Registry::default()).unwrap();
     fill(&setup).await;
-    let (store, query) = (setup.open().await, limited());
+    let store = setup.open().await;
+    let query = limited();
     let stats = query.stats.clone();
     store.select(query).next().await.unwrap().unwrap();
     assert!(stats.pages_considered.load(Relaxed) <= 2 * STREAMS as u64, "{:?}", ScanCounts::from(&*stats));

@@ -191,9 +191,11 @@ async fn a_count_compares_rows_only_where_blocks_overlap() {
             .predicates
             .extend(any.map(|any| model::Predicate::Line(model::LineFilter { negated: false, any })));
         query.projection = Projection { body: false, metadata: true };
-        let (names, grid) = (Some(Vec::new()), Some(TimeGrid { edge_ns: 0, width_ns }));
+        let names = Some(Vec::new());
+        let grid = Some(TimeGrid { edge_ns: 0, width_ns });
         query.reduction = Some(Arc::new(Reduction { names, grid, ..Reduction::default() }));
-        let (stats, runs) = (query.stats.clone(), runs(&store, query).await);
+        let stats = query.stats.clone();
+        let runs = runs(&store, query).await;
         let rows = runs.iter().map(|run| run.rows.as_ref().count_in(0..run.rows.len())).sum::<usize>();
         assert_eq!((rows, stats.duplicates.load(Ordering::Relaxed)), (60_000, 500), "{text:?} {width_ns}");
         let single_rows: usize = runs.iter().map(|run| run.rows.len()).sum();
@@ -207,7 +209,8 @@ async fn counted_streams_are_grouped_by_the_requested_labels() {
     let store = setup.open().await;
     let mut batch = BatchBuilder::new(Tenant::single(), Signal::Line, NOW_NS);
     for pod in 0..20 {
-        let (app, pod) = (["a", "b"][pod % 2], pod.to_string());
+        let app = ["a", "b"][pod % 2];
+        let pod = pod.to_string();
         let rows = (1..=50).map(|n| RowRef { ts_ns: n * SECOND_NS, body: b"x", metadata: LabelsRef::EMPTY });
         batch.add_rows(Labels::from_pairs([("app", app), ("pod", &pod)]).as_ref(), rows);
     }
@@ -240,7 +243,8 @@ async fn counts_of_blocks_equal_the_number_of_their_rows() {
         for pod in pods {
             let id = |n: i64| (n as u64 * 97 + pod as u64).wrapping_mul(0x9e37_79b9_7f4a_7c15);
             let texts: Vec<String> = (2 * from..2 * to).map(|n| format!("{:016x}", id(n))).collect();
-            let (app, pod) = (["a", "b"][pod / 20], format!("pod-{pod:02}"));
+            let app = ["a", "b"][pod / 20];
+            let pod = format!("pod-{pod:02}");
             let rows = (2 * from..2 * to).zip(&texts).map(|(n, text)| RowRef {
                 ts_ns: n * SECOND_NS / 2,
                 body: text.as_bytes(),
@@ -492,11 +496,13 @@ async fn filters_exclude_pages_before_they_are_read() {
         query.predicates = vec![Predicate::Line(LineFilter { negated: false, any })];
         query
     };
-    let (found, absent) = (ask("4bf92f3577b34da6a3ce9"), ask("00000000000000000000000"));
+    let found = ask("4bf92f3577b34da6a3ce9");
+    let absent = ask("00000000000000000000000");
     let stats = absent.stats.clone();
     assert_eq!(rows_of(&runs(&store, found).await).len(), 1);
     assert_eq!(rows_of(&runs(&store, absent).await).len(), 0);
-    let (skipped, read) = (&stats.pages_skipped, &stats.pages_read);
+    let skipped = &stats.pages_skipped;
+    let read = &stats.pages_read;
     assert_eq!((skipped.load(Ordering::Relaxed), read.load(Ordering::Relaxed)), (1, 0));
 }
 

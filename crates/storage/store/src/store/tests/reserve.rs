@@ -16,7 +16,8 @@ async fn pushes_are_rejected_while_the_acknowledged_rows_still_fit() {
     let setup = TestSetup::new();
     let store = setup.open().await;
     set_free(&store.engine, MARGIN_BYTES + 1_000_000);
-    let (text, mut accepted) = ("x".repeat(100_000), 0);
+    let text = "x".repeat(100_000);
+    let mut accepted = 0;
     let error = loop {
         match store.append(batch("a", &[(accepted, &format!("{accepted}{text}"))])).await {
             Ok(_) => accepted += 1,

@@ -30,7 +30,8 @@ pub(super) struct Backup {
 
 impl Backup {
     pub(super) async fn of(store: &Store) -> Self {
-        let (engine, bucket) = (&store.engine, Bucket::memory());
+        let engine = &store.engine;
+        let bucket = Bucket::memory();
         let mut copy = BlockBackup::open(&engine.bucket, &bucket, engine.signal, None).await.unwrap();
         Self { blocks: copy.copy(&mut |_, _| {}).await.unwrap().blocks, bucket }
     }
@@ -204,7 +205,8 @@ async fn a_lost_compacted_block_stays_listed_only_if_the_backup_lacks_some_of_it
 
 #[tokio::test]
 async fn a_row_with_erased_values_does_not_return_a_second_time() {
-    let (setup, tenants) = (TestSetup::new(), [Tenant::single()]);
+    let setup = TestSetup::new();
+    let tenants = [Tenant::single()];
     let store = setup.open().await;
     push(&store, "a", &[(NOW_NS, "1 ada"), (NOW_NS + 1, "2 ada"), (NOW_NS + 2, "1 bob")]).await;
     store.flush(None).await.unwrap();
@@ -253,7 +255,8 @@ impl Traces {
     async fn write(&self, service: &str, pod: &str, numbers: std::ops::Range<u16>) {
         let mut batch = BatchBuilder::new(Tenant::single(), Signal::Span, NOW_NS);
         for number in numbers {
-            let (start_ns, mut body) = (WINDOW_START_NS + HOUR_NS + i64::from(number), Vec::new());
+            let start_ns = WINDOW_START_NS + HOUR_NS + i64::from(number);
+            let mut body = Vec::new();
             Span { trace_id: u128::from(number).to_be_bytes(), start_ns, ..Span::default() }
                 .encode_body(&mut body);
             batch.add_row(RowRef { ts_ns: start_ns, body: &body, metadata: LabelsRef::EMPTY });
@@ -275,7 +278,8 @@ impl Traces {
     /// Keeps one trace of `weight`.
     async fn sample(&self, weight: u8) {
         let edit = move |row: &RowRef<'_>| {
-            let (mut span, mut body) = (Span::decode(row)?, Vec::new());
+            let mut span = Span::decode(row)?;
+            let mut body = Vec::new();
             let draw = Draw::new(1.0 / f64::from(weight), 0.0);
             span.details.trace_state = record_draw("", draw);
             span.encode_body(&mut body);
@@ -303,7 +307,9 @@ impl Traces {
 
 #[tokio::test]
 async fn spans_never_return_beside_a_sample_of_them() {
-    let (traces, raw, finer) = (Traces::new().await, Traces::new().await, Traces::new().await);
+    let traces = Traces::new().await;
+    let raw = Traces::new().await;
+    let finer = Traces::new().await;
     let unsampled = Backup::of(&traces.store).await;
     traces.sample(10).await;
     finer.sample(5).await;
@@ -361,7 +367,8 @@ async fn a_rewrite_during_the_restore_repeats_the_comparison() {
 #[tokio::test]
 async fn a_backup_has_no_block_beside_its_replacement() {
     let traces = Traces::new().await;
-    let (engine, bucket) = (&traces.store.engine, Bucket::memory());
+    let engine = &traces.store.engine;
+    let bucket = Bucket::memory();
     let mut copy = BlockBackup::open(&engine.bucket, &bucket, Signal::Span, None).await.unwrap();
     let first = copy.copy(&mut |_, _| {}).await.unwrap().blocks;
     crate::write_block_list(&bucket, Signal::Span, &first).await.unwrap();

@@ -64,7 +64,8 @@ async fn a_crash_while_a_block_is_rewritten_loses_nothing() {
     for point in [SyncPoint::BlockPut, SyncPoint::Committed] {
         let setup = setup();
         let store = with_block(&setup).await;
-        let (engine, now_ns) = (store.engine.clone(), NOW_NS + 2 * DAY_NS);
+        let engine = store.engine.clone();
+        let now_ns = NOW_NS + 2 * DAY_NS;
         let work = async move { engine.drop_expired_streams(now_ns, CompactionMode::Forced).await };
         assert!(kill_at(store, point, work).await, "{point:?}");
         let store = setup.open().await;
@@ -293,7 +294,8 @@ async fn rows_of_all_signals_leave_within_a_day_whatever_shares_their_block() {
         let store = Store::open(signal, setup.shared()).await.unwrap();
         store.started().await.unwrap();
         let mut batch = BatchBuilder::new(Tenant::single(), signal, NOW_NS);
-        let (body, debug) = (model::sample::float_body(1.0), Labels::from_pairs([("level", "debug")]));
+        let body = model::sample::float_body(1.0);
+        let debug = Labels::from_pairs([("level", "debug")]);
         let metadata = if signal == Signal::Line { debug.as_ref() } else { LabelsRef::EMPTY };
         for name in ["a", "b"] {
             let rows = (-9..=0).map(|day| RowRef { ts_ns: NOW_NS + day * DAY_NS, body: &body, metadata });
@@ -316,7 +318,8 @@ async fn rows_of_all_signals_leave_within_a_day_whatever_shares_their_block() {
             for ((name, period), day) in
                 ["a", "b"].into_iter().zip(periods).flat_map(|one| (-9..=0).map(move |day| (one, day)))
             {
-                let (is_stored, overdue) = (stored.contains(&(name.to_owned(), day)), today - day - period);
+                let is_stored = stored.contains(&(name.to_owned(), day));
+                let overdue = today - day - period;
                 assert!(
                     overdue == 0 || is_stored == (overdue < 0),
                     "{signal:?}, day {today}: {name} of day {day}"

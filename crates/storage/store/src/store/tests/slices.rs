@@ -61,9 +61,11 @@ fn force_layout(store: &Store, layout: Option<Layout>) {
 }
 
 async fn open_blocks(store: &Store) -> Vec<Arc<Block>> {
-    let (mut blocks, state) = (Vec::new(), store.engine.catalogue.state());
+    let mut blocks = Vec::new();
+    let state = store.engine.catalogue.state();
     for meta in state.blocks(&Tenant::single(), TimeRange::ALL) {
-        let (stats, round_trips) = (ScanStats::default(), RoundTrips::default());
+        let stats = ScanStats::default();
+        let round_trips = RoundTrips::default();
         blocks.push(store.engine.block_cache.get(&meta, &stats, &round_trips).await.unwrap());
     }
     blocks
@@ -81,7 +83,8 @@ fn spans(predicates: Vec<Predicate>) -> Selection {
 async fn read(store: &impl Select, selection: Selection) -> Vec<(Labels, i64, u64, u64)> {
     let mut runs = runs(store, selection).await;
     runs.sort_by_key(|run| (run.stream.labels.clone(), run.rows.ts_ns().first().copied()));
-    let (mut rows, hash) = (Vec::new(), xxhash_rust::xxh3::xxh3_64);
+    let mut rows = Vec::new();
+    let hash = xxhash_rust::xxh3::xxh3_64;
     for run in &runs {
         let labels = || run.stream.labels.clone();
         rows.extend(
@@ -102,7 +105,8 @@ async fn a_trace_is_read_from_one_page_without_filters() {
         let opened = open_blocks(&store).await;
         assert_eq!(opened.len(), blocks);
         assert!(opened.iter().map(|block| block.page_count()).sum::<usize>() >= 5);
-        let (mut pages, mut requests) = (0, 0);
+        let mut pages = 0;
+        let mut requests = 0;
         for trace in (0..300).step_by(10) {
             let selection = spans(vec![Predicate::Key(trace_id(trace))]);
             let stats = selection.stats.clone();
@@ -166,9 +170,11 @@ impl Deletion for TraceDeletion {
 #[tokio::test]
 async fn flushes_and_compactions_of_both_layouts_keep_the_rows_of_a_naive_store() {
     for seed in 0..4 {
-        let (mut setup, mut random) = (TestSetup::new(), StdRng::seed_from_u64(seed));
+        let mut setup = TestSetup::new();
+        let mut random = StdRng::seed_from_u64(seed);
         setup.config.tuning.block_bytes = ByteSize(if seed % 2 == 0 { 128 << 20 } else { 5 << 20 });
-        let (store, twin) = (open(&setup).await, MemoryStore::default());
+        let store = open(&setup).await;
+        let twin = MemoryStore::default();
         let mut has_slices = false;
         for _ in 0..6 {
             let first = random.random_range(100..400);
@@ -195,7 +201,8 @@ async fn flushes_and_compactions_of_both_layouts_keep_the_rows_of_a_naive_store(
         let all = read(&twin, spans(Vec::new())).await;
         assert!(read(&store, spans(Vec::new())).await == all, "seed {seed}");
         let of_trace = |trace| read(&twin, spans(vec![Predicate::Key(trace_id(trace))]));
-        let (mut trace, mut deleted) = (300, Vec::new());
+        let mut trace = 300;
+        let mut deleted = Vec::new();
         while deleted.is_empty() {
             trace -= 7;
             deleted = of_trace(trace).await;

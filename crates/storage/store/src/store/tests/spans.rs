@@ -97,7 +97,8 @@ async fn only_spans_without_versions_are_declared_to_have_none() {
             }
             let mut batch = BatchBuilder::new(Tenant::single(), Signal::Span, NOW_NS + i64::from(minute));
             for (duration_ns, (id, start_s)) in (0..).zip(spans) {
-                let (mut body, start_ns) = (Vec::new(), start_s * SECOND_NS);
+                let mut body = Vec::new();
+                let start_ns = start_s * SECOND_NS;
                 Span { span_id: [id; 8], start_ns, duration_ns, ..Span::default() }.encode_body(&mut body);
                 batch.add_row(RowRef { ts_ns: start_ns, body: &body, metadata: LabelsRef::EMPTY });
                 batch.end_stream(Labels::from_pairs([("resource.service.name", &*id.to_string())]).as_ref());

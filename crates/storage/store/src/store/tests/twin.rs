@@ -164,7 +164,8 @@ fn first_times(mut times: Vec<i64>, direction: Direction, limit: usize) -> Vec<i
 /// Reads runs until the first `limit` rows are complete, as a limited query does.
 async fn read_limited(store: &Store, query: &TestQuery, limit: usize, row_limit: Option<usize>) -> Vec<i64> {
     let selection = Selection { row_limit, ..query.selection() };
-    let (direction, mut times) = (selection.direction, Vec::new());
+    let direction = selection.direction;
+    let mut times = Vec::new();
     let mut runs = store.select(selection);
     while let Some(run) = runs.next().await {
         let run = run.unwrap();
@@ -183,9 +184,11 @@ async fn read_limited(store: &Store, query: &TestQuery, limit: usize, row_limit:
 async fn compare_results(store: &Store, twin: &MemoryStore, query: &TestQuery) {
     let selection = query.selection();
     let direction = selection.direction;
-    let (found, expected) = (runs(store, selection).await, runs(twin, query.selection()).await);
+    let found = runs(store, selection).await;
+    let expected = runs(twin, query.selection()).await;
     check_contract(&found, direction);
-    let (found, expected) = (rows_of(&found), rows_of(&expected));
+    let found = rows_of(&found);
+    let expected = rows_of(&expected);
     // Compares lengths first, because a difference in long texts is hard to read.
     let summary =
         |rows: &[(String, i64, String)]| rows.iter().map(|row| (row.1, row.2.len())).collect::<Vec<_>>();

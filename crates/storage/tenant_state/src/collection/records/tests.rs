@@ -2,7 +2,8 @@ use super::*;
 
 #[test]
 fn sizes_and_content_follow_additions_replacements_and_deletions() {
-    let (mut records, frame) = (Records::default(), Frame::new("<", ",", ">", "none"));
+    let mut records = Records::default();
+    let frame = Frame::new("<", ",", ">", "none");
     for (changes, count, content) in [
         (vec![Record::deletion("a")], 0, "none"),
         (vec![Record::new("b", "one"), Record::new("a", "two")], 2, "<one,two>"),

@@ -30,7 +30,8 @@ async fn twenty_writers_on_each_of_three_nodes_all_succeed() {
 
 #[tokio::test(start_paused = true)]
 async fn a_writer_that_always_loses_gives_up() {
-    let (documents, began) = (Documents::in_memory(StateKind::Pins), Instant::now());
+    let documents = Documents::in_memory(StateKind::Pins);
+    let began = Instant::now();
     let error = documents.change("shop", |_| async { Ok(None::<()>) }).await.unwrap_err();
     assert_eq!(error.to_string(), "other servers have kept changing pins/shop for 30 seconds; try again");
     assert_eq!(began.elapsed().as_secs(), CONTENTION_MAX.as_secs());
@@ -68,7 +69,8 @@ async fn a_write_whose_caller_stops_waiting_is_announced() {
 
 #[tokio::test(start_paused = true)]
 async fn a_late_writer_waits_for_its_turn_and_the_last_writer_leaves_no_lock() {
-    let (documents, began) = (&Documents::in_memory(StateKind::Pins), Instant::now());
+    let documents = &Documents::in_memory(StateKind::Pins);
+    let began = Instant::now();
     let write = |arrival_seconds| async move {
         sleep(Duration::from_secs(arrival_seconds)).await;
         let attempt = |_| async move {

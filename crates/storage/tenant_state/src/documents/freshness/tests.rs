@@ -16,7 +16,9 @@ fn a_look_is_old_20_seconds_later_and_after_the_clock_was_set_back() {
 
 #[tokio::test(start_paused = true)]
 async fn callers_share_one_refresh_and_go_on_if_it_hangs() {
-    let (freshness, clock, refreshes) = (Freshness::default(), Clock::manual(DAY_NS), AtomicUsize::new(0));
+    let freshness = Freshness::default();
+    let clock = Clock::manual(DAY_NS);
+    let refreshes = AtomicUsize::new(0);
     let refresh = async || -> Result<()> {
         refreshes.fetch_add(1, Ordering::Relaxed);
         std::future::pending().await

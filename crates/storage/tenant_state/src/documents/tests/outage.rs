@@ -121,8 +121,8 @@ async fn a_restarted_server_reads_its_copy_during_an_outage_and_cannot_write() {
         let kept: Vec<_> =
             reader.copy.list("").await.unwrap().into_iter().map(|object| object.name).collect();
         assert_eq!(kept, ["pins/@complete".to_owned(), object_name("pins/a", 2)]);
-        let (server, began) =
-            (world.start(reader.copy.clone(), OtherServers::Announcing, connection), Instant::now());
+        let server = world.start(reader.copy.clone(), OtherServers::Announcing, connection);
+        let began = Instant::now();
         assert_eq!(server.documents.watched_versions("").await.unwrap(), [("a".to_owned(), 2)].into());
         assert_eq!(server.text("a").await.unwrap().unwrap(), "public");
         assert_eq!(server.text("b").await.unwrap(), None);
@@ -219,11 +219,14 @@ async fn random_histories_lose_nothing_and_bring_nothing_back() {
 
 /// Node 0 always runs, and has had the time to copy everything before the bucket loses it. Other nodes may have any earlier state.
 async fn run_history(seed: u64) {
-    let (world, mut random) = (World::new(), StdRng::seed_from_u64(seed));
+    let world = World::new();
+    let mut random = StdRng::seed_from_u64(seed);
     let mut nodes = [(); 3].map(|()| world.node(Bucket::memory()));
-    let (mut expected, mut snapshots) = (BTreeMap::<&str, Document>::new(), vec![Bucket::memory()]);
+    let mut expected = BTreeMap::<&str, Document>::new();
+    let mut snapshots = vec![Bucket::memory()];
     for step in 0..120 {
-        let (index, name) = (random.random_range(0..3), ["a", "b", JOURNAL][random.random_range(0..3)]);
+        let index = random.random_range(0..3);
+        let name = ["a", "b", JOURNAL][random.random_range(0..3)];
         let node = &mut nodes[index];
         let context = format!("seed {seed}, step {step}, {name}");
         match random.random_range(0..20) {

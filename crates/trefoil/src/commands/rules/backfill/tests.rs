@@ -29,7 +29,8 @@ fn times(samples: &Samples) -> Vec<(String, Vec<i64>)> {
 
 #[test]
 fn series_end_once_where_they_have_no_value() {
-    let (group, mut last) = (group(), LastStep::default());
+    let group = group();
+    let mut last = LastStep::default();
     let rule = &group.rules[0];
     let input = [series("a", &[10, 20, 50]), series("b", &[10, 20, 30, 40, 50])];
     let first = recorded(rule, &input, &[10, 20, 30, 40, 50], STEP, &mut last).unwrap();

@@ -37,7 +37,9 @@ fn spans_stand_below_their_parents_with_their_times_beside_them() {
     assert_eq!(lines[0], "shop pay  100 ms  3 spans, 2 services, 1 error");
     // 4 characters for the service, 11 for the operation, 34 for the bar and 8 for the duration.
     let row = |names: &str, [start, length]: [usize; 2], duration: &str| {
-        let (before, bar, after) = (" ".repeat(start), "█".repeat(length), " ".repeat(34 - start - length));
+        let before = " ".repeat(start);
+        let bar = "█".repeat(length);
+        let after = " ".repeat(34 - start - length);
         format!("{names:<16} {before}{bar}{after} {duration:>8}")
     };
     let failed = row("bank └ charge  ✗", [17, 17], "50 ms") + "  no money";

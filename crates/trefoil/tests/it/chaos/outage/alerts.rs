@@ -49,9 +49,11 @@ struct Inner {
 impl Alerts {
     /// Stores the documents, and waits until the alerts that are always true have arrived.
     pub async fn start(server: ClusterClient, interval: Duration, report: Arc<Report>) -> Self {
-        let (watch, mut background) = (Arc::<RuleWatch>::default(), JoinSet::new());
+        let watch = Arc::<RuleWatch>::default();
+        let mut background = JoinSet::new();
         let (receiver, url) = Receiver::start(watch.clone(), report.clone(), &mut background).await;
-        let (client, is_finishing) = (load::push_client(), AtomicBool::new(false));
+        let client = load::push_client();
+        let is_finishing = AtomicBool::new(false);
         let inner = Arc::new(Inner { server, client, interval, watch, report, is_finishing });
         for tenant in TENANTS {
             inner.write(tenant, &[("__name__", "chaos_up")], 1.0).await;
@@ -101,7 +103,8 @@ impl Alerts {
 
     /// The same after pushes have failed for `outage`. Rules may wait as long again for the backlog of senders.
     pub async fn wait_for_thaw(&self, outage: Duration) -> Outcome {
-        let (began, limit) = (Instant::now(), THAW_LIMIT + outage);
+        let began = Instant::now();
+        let limit = THAW_LIMIT + outage;
         for tenant in TENANTS {
             loop {
                 match self.inner.watch.since(tenant, began).pop() {
@@ -131,7 +134,8 @@ impl Inner {
     /// Pushes a sample with the current time until it is acknowledged.
     async fn write(&self, tenant: &str, labels: &[(&str, &str)], value: f64) {
         let series = samples::series(labels, value, crate::harness::now_ns());
-        let (request, server) = (samples::request([series]), self.server.of_tenant(tenant.to_owned()));
+        let request = samples::request([series]);
+        let server = self.server.of_tenant(tenant.to_owned());
         load::deliver(&self.client, &server, &request).await;
     }
 
@@ -146,7 +150,9 @@ impl Inner {
     }
 
     async fn send_pulses(self: Arc<Self>, tenant: &'static str, receiver: Arc<Receiver>) {
-        let (mut next, mut number, mut resolutions) = (Instant::now(), 0, JoinSet::new());
+        let mut next = Instant::now();
+        let mut number = 0;
+        let mut resolutions = JoinSet::new();
         while !self.is_finishing.load(Ordering::Relaxed) {
             if Instant::now() < next {
                 tokio::time::sleep(PAUSE).await;
@@ -162,7 +168,8 @@ impl Inner {
             self.write(tenant, &labels, 0.0).await;
             self.report.count(|counts| counts.pulses += 1);
             if has_fired {
-                let (inner, receiver) = (self.clone(), receiver.clone());
+                let inner = self.clone();
+                let receiver = receiver.clone();
                 resolutions.spawn(async move { inner.expect(&receiver, &alert, "resolved").await });
             }
             // Pauses of different lengths let pulses begin anywhere between two evaluations.
@@ -174,7 +181,8 @@ impl Inner {
 
     /// Waits for the notification that a sample calls for which has just been acknowledged. Returns whether it came.
     async fn expect(&self, receiver: &Receiver, alert: &Alert, status: &str) -> bool {
-        let (began, processor_time) = (Instant::now(), ProcessorTime::now());
+        let began = Instant::now();
+        let processor_time = ProcessorTime::now();
         loop {
             let arrival = receiver.arrival(alert, status);
             let until = arrival.unwrap_or_else(Instant::now);
@@ -188,7 +196,8 @@ impl Inner {
                 continue;
             }
             self.report.record(|results| results.delay = results.delay.max(delay));
-            let (elapsed, limit) = (until - began, 2 * self.interval + GROUP_WAIT);
+            let elapsed = until - began;
+            let limit = 2 * self.interval + GROUP_WAIT;
             // An alert that waits in an Alertmanager when that moves to another node gets there with the next evaluation.
             let handover = if self.watch.has_change(began, until) { self.interval } else { Duration::ZERO };
             if delay > limit + handover {

@@ -85,8 +85,10 @@ impl<'a> Deployment<'a> {
         let load = Load::start(cluster.server.clone(), TENANTS);
         let alerts = Alerts::start(cluster.server.clone(), plan.interval, report.clone());
         let alerts = attempt("rules are not evaluated", RECOVERY, alerts.boxed_local()).await?;
-        let (bucket, report) = (storage.bucket, report.clone());
-        let (interval, old_program) = (plan.interval, plan.old_program.clone());
+        let bucket = storage.bucket;
+        let report = report.clone();
+        let interval = plan.interval;
+        let old_program = plan.old_program.clone();
         let mut deployment = Self { cluster, bucket, load, alerts, report, interval, old_program };
         deployment.wait_until_healthy(false).await?;
         deployment.check_documents().await?;
@@ -139,7 +141,8 @@ impl<'a> Deployment<'a> {
 
     /// Restarts `node` with `change`, and waits until the cluster is healthy, as one step of a rollout does.
     pub async fn roll_out(&mut self, node: usize, change: impl FnOnce(&mut Node)) -> Outcome {
-        let (place, shared) = (&mut self.cluster.nodes[node], &self.cluster.shared);
+        let place = &mut self.cluster.nodes[node];
+        let shared = &self.cluster.shared;
         change(place);
         place.configure(place.name.clone(), shared);
         self.restart(node, Stop::Terminate).await?;

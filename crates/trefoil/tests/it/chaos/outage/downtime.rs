@@ -39,8 +39,9 @@ pub async fn cut_bucket(
     let stop = if random.is_heads() { Stop::Kill } else { Stop::Terminate };
     print_step(if hangs { "the bucket hangs" } else { "the bucket refuses connections" });
     deployment.load.take_longest();
-    let (blockade, began, processor_time) =
-        (Blockade::new(None, hangs), Instant::now(), ProcessorTime::now());
+    let blockade = Blockade::new(None, hangs);
+    let began = Instant::now();
+    let processor_time = ProcessorTime::now();
     match companion {
         Companion::None => (),
         Companion::Kill => deployment.stop(node, Stop::Kill).await,
@@ -72,7 +73,8 @@ pub async fn cut_bucket(
 
 /// Kills `count` ingesters at once, and starts them again later. The ruler runs on.
 pub async fn kill_ingesters(deployment: &mut Deployment<'_>, count: usize, random: &mut Random) -> Outcome {
-    let (ingesters, first) = (deployment.ingesters(), random.index(deployment.ingesters()));
+    let ingesters = deployment.ingesters();
+    let first = random.index(deployment.ingesters());
     let nodes: Vec<usize> = (first..first + count).map(|node| node % ingesters).collect();
     let began = Instant::now();
     for node in &nodes {
@@ -90,7 +92,8 @@ pub async fn kill_ingesters(deployment: &mut Deployment<'_>, count: usize, rando
 
 /// Leaves one node the only distributor, and stops it. Rules can still read and write, but no sender gets through.
 pub async fn stop_distributors(deployment: &mut Deployment<'_>, random: &mut Random) -> Outcome {
-    let (ingesters, distributor) = (deployment.ingesters(), random.index(deployment.ingesters()));
+    let ingesters = deployment.ingesters();
+    let distributor = random.index(deployment.ingesters());
     let others = (0..ingesters).filter(|node| *node != distributor);
     for node in others.clone() {
         deployment.roll_out(node, |node| node.target = "ingester,read,backend").await?;
@@ -124,7 +127,8 @@ async fn query_during_outage(deployment: &Deployment<'_>, node: usize, duration:
 
 /// Reports the newest rows that `node` neither returns nor warns of. Fails if it gives no answer.
 pub async fn check_newest_rows(deployment: &Deployment<'_>, node: usize) -> Outcome {
-    let (node, load) = (&deployment.cluster.nodes[node], &deployment.load);
+    let node = &deployment.cluster.nodes[node];
+    let load = &deployment.load;
     let server = ClusterClient::new(vec![node.url()], PATIENCE);
     let queries = load.count_silently_missing(&server, load::RECENT_EPOCHS);
     let missing = attempt("queries get no answer", QUERIES_LIMIT, queries.boxed_local()).await?;

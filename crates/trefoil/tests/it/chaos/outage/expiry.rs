@@ -36,7 +36,8 @@ impl Objects {
 
 /// Deletes all of `objects` or their older half, and checks that all rows and documents are still there afterwards.
 pub async fn expire(deployment: &mut Deployment<'_>, objects: Objects, random: &mut Random) -> Outcome {
-    let (is_partial, waits) = (random.below(3) == 0, random.is_heads());
+    let is_partial = random.below(3) == 0;
+    let waits = random.is_heads();
     let node = random.index(deployment.cluster.nodes.len());
     let stop = [Stop::Terminate, Stop::Kill, Stop::LoseDisk][random.index(3)];
     deployment.flush().await?;

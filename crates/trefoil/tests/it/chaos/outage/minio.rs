@@ -46,7 +46,8 @@ impl Minio {
         command.envs([("MINIO_UPDATE", "off"), ("MINIO_BROWSER", "off")]);
         let child = command.current_dir(dir.path()).stdout(Stdio::null()).spawn();
         let child = child.expect("needs `minio` on the PATH, or its absolute path in TREFOIL_TEST_MINIO");
-        let (minio, began) = (Self { child, clusters: Cell::new(0), _dir: dir }, ProcessorTime::now());
+        let minio = Self { child, clusters: Cell::new(0), _dir: dir };
+        let began = ProcessorTime::now();
         let url = format!("http://{}/minio/health/cluster", endpoint());
         while !http_client().get(&url).send().await.is_ok_and(|answer| answer.status() == 200) {
             check_time(began, START_TIMEOUT, || "MinIO is not ready".to_owned());

@@ -10,7 +10,8 @@ use crate::harness::program;
 
 /// Upgrades a cluster of the previous release node by node, and then rolls one node back.
 pub async fn upgrade(deployment: &mut Deployment<'_>, random: &mut Random) -> Outcome {
-    let (count, first) = (deployment.cluster.nodes.len(), random.index(deployment.cluster.nodes.len()));
+    let count = deployment.cluster.nodes.len();
+    let first = random.index(deployment.cluster.nodes.len());
     for node in (first..first + count).map(|node| node % count) {
         upgrade_node(deployment, node).await?;
     }

@@ -59,7 +59,8 @@ impl Drop for MemberChange {
 impl RuleWatch {
     /// Observes the rules of `tenant` for ever.
     pub async fn follow(&self, server: &ClusterClient, tenant: &'static str, report: &Report) {
-        let (server, mut frozen_since) = (server.of_tenant(tenant.to_owned()), None);
+        let server = server.of_tenant(tenant.to_owned());
+        let mut frozen_since = None;
         loop {
             let health = tokio::time::timeout(REQUEST_TIMEOUT, read_health(&server)).await;
             let health = match health.unwrap_or_else(|_| Health::Unknown("no answer".to_owned())) {
@@ -101,7 +102,8 @@ impl RuleWatch {
 
     /// The last moment up to `to` at which the members changed, or the rules of `tenant` were frozen or without an owner.
     pub fn last_disturbance(&self, tenant: &str, to: Instant) -> Option<Instant> {
-        let (observations, changes) = (self.observations.lock().unwrap(), self.changes.lock().unwrap());
+        let observations = self.observations.lock().unwrap();
+        let changes = self.changes.lock().unwrap();
         let observed = observations[tenant].iter().rfind(|(at, health)| *at <= to && health.is_excused());
         let changed = changes.iter().rfind(|(began, _)| *began <= to);
         observed.map(|(at, _)| *at).max(changed.map(|(_, ended)| ended.unwrap_or(to)))

@@ -22,8 +22,8 @@ pub struct Silences(Vec<Alert>);
 impl Silences {
     /// Creates a silence for each tenant on each node but `unfit`, and makes its alert true as soon as it is accepted.
     pub async fn create(deployment: &Deployment<'_>, unfit: &Node) -> Self {
-        let (began, others) =
-            (Instant::now(), deployment.cluster.nodes.iter().filter(|node| node.number != unfit.number));
+        let began = Instant::now();
+        let others = deployment.cluster.nodes.iter().filter(|node| node.number != unfit.number);
         let creations =
             others.flat_map(|node| TENANTS.map(|tenant| (node, tenant))).map(async |(node, tenant)| {
                 let pulse = format!("{}-{}", deployment.load.epochs(), node.number);
@@ -68,8 +68,9 @@ impl Silences {
 }
 
 async fn create_silence(server: &ClusterClient, alert: &Alert) -> Outcome {
-    let (server, began, processor_time) =
-        (server.of_tenant(alert.tenant.clone()), Instant::now(), ProcessorTime::now());
+    let server = server.of_tenant(alert.tenant.clone());
+    let began = Instant::now();
+    let processor_time = ProcessorTime::now();
     let silence =
         documents::silence(&[("alertname", &alert.name), ("pulse", &alert.pulse)], "during a fault");
     loop {

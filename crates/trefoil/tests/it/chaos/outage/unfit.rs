@@ -111,8 +111,9 @@ fn witness_of<'a>(deployment: &'a Deployment<'_>, node: &Node) -> &'a Node {
 
 /// Checks that another node tells of the fault, that rules and queries go on, and that `node` is not ready or answers correctly.
 async fn check_while_unfit(deployment: &Deployment<'_>, node: &Node) {
-    let (report, server, witness) =
-        (&deployment.report, &deployment.cluster.server, witness_of(deployment, node));
+    let report = &deployment.report;
+    let server = &deployment.cluster.server;
+    let witness = witness_of(deployment, node);
     if let Err(problem) = watch_status(deployment, witness).await {
         report.add_violation(format!("{} is unfit, but {problem}", node.name));
     }
@@ -142,8 +143,10 @@ async fn check_while_unfit(deployment: &Deployment<'_>, node: &Node) {
 
 /// Waits until `witness` has called the cluster unhealthy for some evaluation intervals without a break.
 async fn watch_status(deployment: &Deployment<'_>, witness: &Node) -> Outcome {
-    let (began, processor_time) = (Instant::now(), ProcessorTime::now());
-    let (mut handover, mut unhealthy_since) = (Some(deployment.alerts.begin_change()), None::<Instant>);
+    let began = Instant::now();
+    let processor_time = ProcessorTime::now();
+    let mut handover = Some(deployment.alerts.begin_change());
+    let mut unhealthy_since = None::<Instant>;
     while unhealthy_since.is_none_or(|since| since.elapsed() < deployment.interval * INTERVALS) {
         let asked_after = began.elapsed();
         let status = Status::ask(witness).await;
@@ -168,7 +171,8 @@ async fn watch_status(deployment: &Deployment<'_>, witness: &Node) -> Outcome {
 
 /// Waits until each node is ready and calls the cluster healthy.
 async fn wait_until_fit(deployment: &Deployment<'_>) -> Outcome {
-    let (began, _handover) = (Instant::now(), deployment.alerts.begin_change());
+    let began = Instant::now();
+    let _handover = deployment.alerts.begin_change();
     for node in &deployment.cluster.nodes {
         loop {
             let problem = match Status::ask(node).await {

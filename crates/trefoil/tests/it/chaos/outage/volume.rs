@@ -37,10 +37,13 @@ pub enum Files {
 
 /// Damages the volume of one ingester, and then takes the disk of another.
 pub async fn damage(deployment: &mut Deployment<'_>, damage: Damage, random: &mut Random) -> Outcome {
-    let (count, first) = (deployment.ingesters(), random.index(deployment.ingesters()));
+    let count = deployment.ingesters();
+    let first = random.index(deployment.ingesters());
     let [victim, partner, third] = [0, 1, 2].map(|offset| (first + offset) % count);
-    let (data, snapshot) = (deployment.cluster.nodes[victim].data(), tempfile::tempdir().unwrap());
-    let (snapshot, sizes) = (snapshot.path().join("data"), measure_segments(&data));
+    let data = deployment.cluster.nodes[victim].data();
+    let snapshot = tempfile::tempdir().unwrap();
+    let snapshot = snapshot.path().join("data");
+    let sizes = measure_segments(&data);
     match damage {
         Damage::OldSnapshot => copy_volume(&deployment.cluster.nodes[victim], &snapshot),
         Damage::Clone => start_clone(deployment, victim, third).await?,
@@ -79,7 +82,8 @@ async fn start_clone(deployment: &mut Deployment<'_>, original: usize, place: us
     copy_volume(&cluster.nodes[original], &cluster.nodes[place].data());
     if let Err(problem) = deployment.start_nodes(&[place]).await {
         // A refusal that names the owner of the volume is as safe as a new id.
-        let (nodes, name) = (&deployment.cluster.nodes, &deployment.cluster.nodes[original].name);
+        let nodes = &deployment.cluster.nodes;
+        let name = &deployment.cluster.nodes[original].name;
         if !problem.contains("has ended") || !nodes[place].last_log_line().contains(name) {
             return Err(problem);
         }

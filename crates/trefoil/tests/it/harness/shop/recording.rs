@@ -33,7 +33,8 @@ impl Step {
 }
 
 pub fn read() -> Vec<Step> {
-    let (bytes, mut steps) = (super::unpack("steps.zst"), Vec::new());
+    let bytes = super::unpack("steps.zst");
+    let mut steps = Vec::new();
     let mut rest = bytes.as_slice();
     while let Some(end) = memchr::memchr(b'\n', rest) {
         let step: Step = serde_json::from_slice(&rest[..end]).unwrap();
@@ -46,7 +47,8 @@ pub fn read() -> Vec<Step> {
 
 /// Groups the steps that the replay takes at one time.
 pub fn moments(steps: &[Step]) -> Vec<&[Step]> {
-    let (mut moments, mut first) = (Vec::new(), 0);
+    let mut moments = Vec::new();
+    let mut first = 0;
     for next in 1..steps.len() {
         // Python's tracebacks get the time of reading, by which they are paired with their spans, so they are read at once.
         let has_traceback = matches!(steps[next - 1].action, Action::Append { .. })

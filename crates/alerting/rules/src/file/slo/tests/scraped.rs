@@ -48,7 +48,8 @@ impl History {
 
     /// The stored counters and reports, as the input of a test of rules.
     fn input_series(&self) -> String {
-        let (mut stored, mut known) = (BTreeMap::new(), BTreeMap::<&str, u32>::new());
+        let mut stored = BTreeMap::new();
+        let mut known = BTreeMap::<&str, u32>::new();
         let start = if self.change == Change::FirstScrape { CHANGE_MINUTE } else { 0 };
         for minute in start..=MINUTES {
             let mut store = |metric: &str, labels: &str, value: String| {

@@ -53,7 +53,8 @@ pub(super) fn shorten_values(labels: &mut LabelMap<'_>, options: &TranslationOpt
     for value in labels.values_mut().filter(|value| value.len() > bytes_max) {
         let mut hasher = fnv::FnvHasher::default();
         hasher.write(value);
-        let (text, mark) = (String::from_utf8_lossy(value), format!("…{:016x}", hasher.finish()));
+        let text = String::from_utf8_lossy(value);
+        let mark = format!("…{:016x}", hasher.finish());
         // If the limit is too small for the suffix, the value stays as it is. Ingestion then rejects the series with an error that names
         // the limit.
         if let Some(room) = bytes_max.checked_sub(mark.len()) {

@@ -36,7 +36,8 @@ impl Holder for RecordingHolder {
 
 async fn start(bucket: &Bucket, clock: &Clock) -> (Arc<DeleteRequests>, Arc<RecordingHolder>, Arc<Holders>) {
     let requests = DeleteRequests::new(Documents::open(bucket, StateKind::DeleteRequests), clock.clone());
-    let (holder, mut holders) = (Arc::new(RecordingHolder::default()), Holders::default());
+    let holder = Arc::new(RecordingHolder::default());
+    let mut holders = Holders::default();
     holders.add(StateKind::Alerts, holder.clone());
     let holders = Arc::new(holders);
     requests.refresh().await.unwrap();
@@ -46,7 +47,9 @@ async fn start(bucket: &Bucket, clock: &Clock) -> (Arc<DeleteRequests>, Arc<Reco
 
 #[tokio::test]
 async fn holders_get_each_request_once_and_again_after_a_restart() {
-    let (bucket, clock, tenant) = (Bucket::memory(), Clock::manual(DAY_NS), Tenant::single());
+    let bucket = Bucket::memory();
+    let clock = Clock::manual(DAY_NS);
+    let tenant = Tenant::single();
     let (requests, holder, _holders) = start(&bucket, &clock).await;
     requests.add(&tenant, LINES, TimeRange::ALL).await.unwrap();
     assert_eq!(holder.take(), ["Hidden Line"]);
@@ -85,7 +88,9 @@ async fn a_request_is_repeated_until_the_holders_succeed_and_a_cancelled_one_era
 
 #[tokio::test(start_paused = true)]
 async fn a_removed_tenant_is_forgotten_only_by_nodes_that_ran_at_its_removal() {
-    let (bucket, clock, tenant) = (Bucket::memory(), Clock::manual(DAY_NS), Tenant::single());
+    let bucket = Bucket::memory();
+    let clock = Clock::manual(DAY_NS);
+    let tenant = Tenant::single();
     let (requests, own, _holders) = start(&bucket, &clock).await;
     let (other_node, other, _other_holders) = start(&bucket, &clock).await;
     let pins = Documents::open(&bucket, StateKind::Pins);

@@ -65,7 +65,8 @@ const LINES: &[(Signal, &str)] = &[(Signal::Line, r#"{app="shop"}"#)];
 #[tokio::test]
 async fn only_requests_whose_rows_may_return_are_reopened() {
     let clock = Clock::manual(DAY_NS);
-    let (old, new) = (Storage::new(&clock), Storage::new(&clock));
+    let old = Storage::new(&clock);
+    let new = Storage::new(&clock);
     old.add("before", LINES).await;
     old.finish_all().await;
     old.add("during", LINES).await;
@@ -114,7 +115,8 @@ async fn a_reopened_request_can_be_cancelled_and_stays_cancelled() {
 async fn a_request_that_was_cancelled_after_its_state_is_not_saved() {
     let storage = Storage::new(&Clock::manual(DAY_NS));
     storage.add("cancelled", LINES).await;
-    let (of_state, newest) = (storage.requests().await, storage.requests().await);
+    let of_state = storage.requests().await;
+    let newest = storage.requests().await;
     let unaware = Storage::new(&storage.clock).requests().await;
     newest.cancel(&storage.tenant, "cancelled", DAY_NS).await.unwrap();
     assert_eq!(of_state.saved(&storage.tenant, &unaware).await.unwrap().len(), 1);

@@ -22,7 +22,8 @@ async fn send(requests: &DeleteRequests, clock: &Clock) -> String {
 #[tokio::test]
 async fn retries_on_any_server_leave_one_request_that_covers_the_last() {
     for start_minute in (0..120).step_by(17) {
-        let (bucket, clock) = (Bucket::memory(), Clock::manual(DAY_NS + start_minute * MINUTE_NS));
+        let bucket = Bucket::memory();
+        let clock = Clock::manual(DAY_NS + start_minute * MINUTE_NS);
         let servers = [open(&bucket, &clock).await, open(&bucket, &clock).await];
         let id = send(&servers[0], &clock).await;
         for attempt in 1..=20 {
@@ -50,7 +51,8 @@ async fn a_periodic_request_puts_off_its_deletion_by_at_most_an_hour() {
 
 #[tokio::test]
 async fn other_selections_and_requests_whose_deletion_has_begun_stay_apart() {
-    let (clock, tenant) = (Clock::manual(DAY_NS), Tenant::single());
+    let clock = Clock::manual(DAY_NS);
+    let tenant = Tenant::single();
     let requests = open(&Bucket::memory(), &clock).await;
     let mut ids = std::collections::BTreeSet::new();
     for (queries, start_ns, end_ns) in
@@ -65,8 +67,10 @@ async fn other_selections_and_requests_whose_deletion_has_begun_stay_apart() {
 
 #[tokio::test]
 async fn the_restore_of_a_state_from_before_a_retry_applies_the_retry() {
-    let (clock, tenant) = (Clock::manual(DAY_NS), Tenant::single());
-    let (old, new) = (open(&Bucket::memory(), &clock).await, open(&Bucket::memory(), &clock).await);
+    let clock = Clock::manual(DAY_NS);
+    let tenant = Tenant::single();
+    let old = open(&Bucket::memory(), &clock).await;
+    let new = open(&Bucket::memory(), &clock).await;
     send(&old, &clock).await;
     let of_state = old.all(&tenant).unwrap();
     clock.advance(MINUTE_NS);

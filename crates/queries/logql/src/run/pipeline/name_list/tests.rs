@@ -100,7 +100,8 @@ proptest! {
         let on_stream: BTreeMap<String, String> =
             (0..90).step_by(7).map(|number| (format!("n{number}"), "stream".to_owned())).collect();
         let stream = StreamLabels::new(&Labels::from_pairs(on_stream.iter().map(|(n, v)| (n.as_str(), v.as_str()))));
-        let (mut set, mut twin) = (LabelSet::default(), Twin::default());
+        let mut set = LabelSet::default();
+        let mut twin = Twin::default();
         for change in &changes {
             apply(&mut set, &stream, change);
             twin.apply(&on_stream, change);

@@ -34,7 +34,8 @@ impl IpMatcher {
 
     fn range(text: &str) -> Option<Self> {
         let (first, last) = text.split_once('-')?;
-        let (first, last) = (first.parse::<IpAddr>().ok()?, last.parse::<IpAddr>().ok()?);
+        let first = first.parse::<IpAddr>().ok()?;
+        let last = last.parse::<IpAddr>().ok()?;
         (first.is_ipv4() == last.is_ipv4() && first <= last).then_some(Self::Range { first, last })
     }
 

@@ -66,7 +66,8 @@ pub fn string_end(text: &str, at: usize) -> Option<(usize, bool)> {
 /// Position after the object or array that opens at `at`.
 pub fn block_end(text: &str, at: usize, open: u8, close: u8) -> Option<usize> {
     let bytes = text.as_bytes();
-    let (mut at, mut level) = (at, 0usize);
+    let mut at = at;
+    let mut level = 0usize;
     loop {
         at += memchr::memchr3(b'"', open, close, bytes.get(at..)?)?;
         match bytes[at] {

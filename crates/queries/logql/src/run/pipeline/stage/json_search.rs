@@ -150,7 +150,8 @@ pub fn collect(outer: Value<'_>, path: &[Segment], out: &mut String) {
     if array.kind != Kind::Array {
         return;
     }
-    let (mut at, mut has_next) = (1, true);
+    let mut at = 1;
+    let mut has_next = true;
     while has_next && let Ok(element) = value(array.text, at) {
         at = element.end;
         collect(element, &path[every + 1..], out);

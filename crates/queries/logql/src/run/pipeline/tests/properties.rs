@@ -64,7 +64,8 @@ fn parsed(text: &str, line: &[u8]) -> Option<BTreeMap<String, String>> {
 
 /// Naive twin of the logfmt parser. It skips invalid pairs up to the next space.
 fn pairs_of(text: &str) -> Vec<(String, String)> {
-    let (mut pairs, mut rest) = (Vec::new(), text);
+    let mut pairs = Vec::new();
+    let mut rest = text;
     let is_end = |c: char| c <= ' ';
     loop {
         rest = rest.trim_start_matches(is_end);
@@ -254,7 +255,8 @@ proptest! {
         let output = PipelineOutput::Samples { value: SampleValue::Bytes, grouping: None };
         let sample_pipeline = Pipeline::compile(&stages, output).expect("it compiles");
         let stream = Labels::default();
-        let (line_pipeline, sample_pipeline) = (line_pipeline.for_stream(&stream), sample_pipeline.for_stream(&stream));
+        let line_pipeline = line_pipeline.for_stream(&stream);
+        let sample_pipeline = sample_pipeline.for_stream(&stream);
         // Reused buffers must not change the result.
         let mut scratch = Scratch::default();
         for line in &lines {

@@ -27,7 +27,8 @@ impl Histogram {
             return Ok((self.with_bounds(&common), other.with_bounds(&common)));
         }
         let schema = self.schema.min(other.schema);
-        let (mut a, mut b) = (self.with_schema(schema), other.with_schema(schema));
+        let mut a = self.with_schema(schema);
+        let mut b = other.with_schema(schema);
         // Widening may overshoot to a bucket boundary, in which case the other histogram has to be widened in
         // turn.
         while a.zero_threshold != b.zero_threshold {

@@ -66,7 +66,8 @@ impl HistogramSum {
         if self.is_mean && !self.is_incremental && sum.has_overflow() && !total.has_overflow() {
             self.is_incremental = true;
             let before = self.count - 1.0;
-            let (mean, errors) = (total.divide(before), errors.divide(before));
+            let mean = total.divide(before);
+            let errors = errors.divide(before);
             self.total = self.update_mean(&mean, &errors, histogram, annotate);
             return;
         }
@@ -83,7 +84,8 @@ impl HistogramSum {
         annotate: AnnotationSink<'_>,
     ) -> Option<(Histogram, Histogram)> {
         let weight = (self.count - 1.0) / self.count;
-        let (mean, errors) = (mean.multiply(weight), errors.multiply(weight));
+        let mean = mean.multiply(weight);
+        let errors = errors.multiply(weight);
         add_compensated(&mean, &errors, &histogram.divide(self.count), annotate)
     }
 
@@ -153,12 +155,14 @@ fn combine(a: &Histogram, b: &Histogram, map: impl Fn(f64, f64) -> f64) -> Histo
 /// Applies `map` to the counts of each bucket that `a` or `b` has.
 fn combine_buckets(a: &Buckets, b: &Buckets, map: impl Fn(f64, f64) -> f64) -> Buckets {
     let mut out = Buckets::with_capacity(a.len().max(b.len()));
-    let (mut a, mut b) = (a.iter().peekable(), b.iter().peekable());
+    let mut a = a.iter().peekable();
+    let mut b = b.iter().peekable();
     while let Some(index) = [a.peek(), b.peek()].into_iter().flatten().map(|bucket| bucket.0).min() {
         let count = |buckets: &mut std::iter::Peekable<std::slice::Iter<'_, (i32, f64)>>| {
             buckets.next_if(|bucket| bucket.0 == index).map_or(0.0, |bucket| bucket.1)
         };
-        let (x, y) = (count(&mut a), count(&mut b));
+        let x = count(&mut a);
+        let y = count(&mut b);
         out.push((index, map(x, y)));
     }
     out

@@ -94,7 +94,8 @@ proptest! {
             let buckets: Vec<(i32, f64)> = counts.iter().map(|(i, c)| (*i, f64::from(*c))).collect();
             with_buckets(2, &buckets, (0.0, 0.0))
         };
-        let (a, b) = (histogram(&a), histogram(&b));
+        let a = histogram(&a);
+        let b = histogram(&b);
         let sum = a.add(&b, &mut ignore).unwrap();
         prop_assert!(sum.subtract(&b, &mut ignore).unwrap().equals(&a));
         let counted: f64 = sum.with_schema(-1).positive.iter().map(|bucket| bucket.1).sum();

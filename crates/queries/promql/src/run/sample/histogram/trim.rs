@@ -24,7 +24,9 @@ impl Histogram {
     /// any observations are removed, the sum is estimated from the buckets.
     #[must_use]
     pub fn trim(&self, range: TrimRange) -> Self {
-        let (mut count, mut sum, mut is_trimmed) = (0.0, 0.0, false);
+        let mut count = 0.0;
+        let mut sum = 0.0;
+        let mut is_trimmed = false;
         let mut keep = |bucket: Bucket, is_linear: bool| {
             let kept = range.keep(&bucket, is_linear);
             is_trimmed |= kept.count != bucket.count;
@@ -41,7 +43,8 @@ impl Histogram {
             });
             trimmed.collect()
         };
-        let (positive, negative) = (keep_buckets(&self.positive, false), keep_buckets(&self.negative, true));
+        let positive = keep_buckets(&self.positive, false);
+        let negative = keep_buckets(&self.negative, true);
         let zero_count = keep(self.zero_bucket(), true);
         if !is_trimmed {
             return self.clone();
@@ -54,8 +57,8 @@ impl Histogram {
     /// sign.
     fn zero_bucket(&self) -> Bucket {
         let has_observations = |buckets: &Buckets| buckets.iter().any(|bucket| bucket.1 != 0.0);
-        let (has_positive, has_negative) =
-            (has_observations(&self.positive), has_observations(&self.negative));
+        let has_positive = has_observations(&self.positive);
+        let has_negative = has_observations(&self.negative);
         Bucket {
             lower: if has_positive && !has_negative { 0.0 } else { -self.zero_threshold },
             upper: if has_negative && !has_positive { 0.0 } else { self.zero_threshold },

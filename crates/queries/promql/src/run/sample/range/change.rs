@@ -17,7 +17,8 @@ pub fn extrapolated_change(
     if !check_single_kind(window, annotate) {
         return None;
     }
-    let (before_ns, end_ns) = (window.before_ns, window.end_ns);
+    let before_ns = window.before_ns;
+    let end_ns = window.end_ns;
     if let [first, .., last] = window.histograms {
         let sampled = SampledInterval { first_ns: first.0, last_ns: last.0, count: window.count() };
         let change = histogram_change(window.histograms, is_counter, annotate)?;

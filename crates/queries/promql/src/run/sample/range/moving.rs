@@ -98,7 +98,10 @@ impl MovingWindows<'_> {
     #[inline(always)]
     fn each_with_repeats(&self, interval_ns: Option<i64>, mut visit: impl FnMut(FloatWindow, Repeats)) {
         // `start..end` is the current window, and `seen` is the end of the previous non-empty one.
-        let (mut start, mut end, mut seen, mut step) = (0, 0, 0, 0);
+        let mut start = 0;
+        let mut end = 0;
+        let mut seen = 0;
+        let mut step = 0;
         let is_until = |at: usize, ts_ns: i64| self.samples.get(at).is_some_and(|sample| sample.0 <= ts_ns);
         let stride = interval_ns.and_then(|interval_ns| self.stride(interval_ns));
         while let Some(end_ns) = self.ends_ns.get(step).copied() {
@@ -159,7 +162,8 @@ impl MovingWindows<'_> {
             && !steady.map_or_else(|| is_continuous(self.samples), |(_, never_decreases)| never_decreases);
         let change = Change { is_counter, has_resets, divisor };
         // The extrapolation is cached, because it takes five divisions and scraped samples usually have the same offsets in every window.
-        let (mut known_places, mut extrapolation) = ((0, 0, 0), Extrapolation::default());
+        let mut known_places = (0, 0, 0);
+        let mut extrapolation = Extrapolation::default();
         let mut was_at_cut = false;
         self.each_with_repeats(
             interval_ns,
@@ -209,7 +213,9 @@ impl MovingWindows<'_> {
         let total = |from: usize, to: usize| {
             self.samples.get(from..to).unwrap_or_default().iter().map(|sample| sample.1).sum::<f64>()
         };
-        let (mut sum, mut start, mut end) = (0.0, 0, 0);
+        let mut sum = 0.0;
+        let mut start = 0;
+        let mut end = 0;
         self.each(
             #[inline(always)]
             |window| {
@@ -242,7 +248,9 @@ impl MovingWindows<'_> {
         // before the border, and `newer` is the extreme of the samples after it. When the window's start
         // reaches the border, `older` is rebuilt from the whole window. Each sample is thus compared at most
         // twice, whatever the values are.
-        let (mut older, mut border, mut newer) = (Vec::new(), 0, f64::NAN);
+        let mut older = Vec::new();
+        let mut border = 0;
+        let mut newer = f64::NAN;
         self.each(
             #[inline(always)]
             |window| {

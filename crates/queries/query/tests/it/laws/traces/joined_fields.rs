@@ -53,7 +53,8 @@ fn add_items(span: &mut Span, random: &Random) {
         });
     }
     for _ in 0..random.below(4) {
-        let (trace_id, span_id) = ([number(); 16], [number(); 8]);
+        let trace_id = [number(); 16];
+        let span_id = [number(); 8];
         span.details.links.push(Link { trace_id, span_id, attributes: attributes(), ..Link::default() });
     }
     span.attributes.splice(0..0, attributes());

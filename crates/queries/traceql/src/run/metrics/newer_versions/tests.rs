@@ -18,13 +18,15 @@ fn run_of(service: &str, spans: &[(i64, u64)]) -> SpanRun {
 /// A hundred spans start each second. Each has an earlier version from 0 to 14 seconds before, and a namesake in another stream.
 #[test]
 fn versions_within_the_distance_are_found_while_others_are_forgotten() {
-    let (count, step_ns) = (20_000, SECOND_NS / 100);
+    let count = 20_000;
+    let step_ns = SECOND_NS / 100;
     let distance_ns = |id: u64| (id % 15) as i64 * SECOND_NS;
     let versions = |id: u64| [(id as i64 * step_ns - distance_ns(id), id), (id as i64 * step_ns, id)];
     let mut spans: Vec<(i64, u64)> = (0..count).flat_map(versions).collect();
     spans.sort_unstable();
     let mut newer = NewerVersions::new(&ByteBudget::unbounded("test")).unwrap();
-    let (mut replaced, mut most_known) = (Vec::new(), 0);
+    let mut replaced = Vec::new();
+    let mut most_known = 0;
     for part in spans.rchunks(300) {
         replaced.extend(newer.replaced(&run_of("a", part)).into_iter().map(|row| part[row]));
         let (start_ns, id) = part[0];

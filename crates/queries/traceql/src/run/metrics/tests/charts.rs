@@ -25,7 +25,8 @@ async fn store_with_users(users: impl Iterator<Item = u32>) -> MemoryStore {
         span.trace_id = u128::from(at + 1).to_be_bytes();
         span
     };
-    let (store, spans): (_, Vec<Span>) = (MemoryStore::new(), (0..).zip(users).map(of_user).collect());
+    let store = MemoryStore::new();
+    let spans: Vec<Span> = (0..).zip(users).map(of_user).collect();
     for (at, some) in spans.chunks(spans.len().div_ceil(10)).enumerate() {
         push(&store, &Tenant::single(), &[group(&format!("s{at}"), some.to_vec())]).await;
     }

@@ -17,7 +17,8 @@ async fn store_with_calls(starts_ns: impl Iterator<Item = i64>) -> MemoryStore {
         let root = Span { trace_id, start_ns: start_ns - SECOND_NS, duration_ns, ..span(0, 1, 0, 0, &[]) };
         [root, Span { trace_id, start_ns: start_ns + SECOND_NS, ..span(0, 2, 1, 0, &[]) }]
     };
-    let (store, spans) = (MemoryStore::new(), (0..).zip(starts_ns).flat_map(of_trace).collect());
+    let store = MemoryStore::new();
+    let spans = (0..).zip(starts_ns).flat_map(of_trace).collect();
     push(&store, &Tenant::single(), &[group("shop", spans)]).await;
     store
 }
@@ -97,7 +98,8 @@ async fn a_chart_rounds_quantiles_whose_values_do_not_fit_and_says_so() {
         let engine = engine(&store).with_memory(ByteBudget::new("query", memory_bytes));
         (engine.chart(request(), &options, &Limits::default()).await.unwrap().series, partial.reasons())
     };
-    let ((exact, no_reasons), (rounded, reasons)) = (chart(1 << 30).await, chart(800 << 10).await);
+    let (exact, no_reasons) = chart(1 << 30).await;
+    let (rounded, reasons) = chart(800 << 10).await;
     assert!(no_reasons.is_empty() && reasons[0].starts_with("the quantiles have an error of up to 0.4 %"));
     assert_eq!((exact[0].points.len(), rounded[0].points.len()), (4, 4));
     for ((_, exact), (_, rounded)) in exact[0].points.iter().zip(&rounded[0].points) {

@@ -38,7 +38,8 @@ async fn store() -> MemoryStore {
 
 #[tokio::test]
 async fn series_and_exemplars_equal_those_of_complete_traces() {
-    let (store, limits) = (store().await, Limits::default());
+    let store = store().await;
+    let limits = Limits::default();
     for (condition, function) in [
         ("true", "rate()"),
         ("true", "count_over_time() by(resource.service.name)"),

@@ -14,7 +14,8 @@ fn random(seed: u64, below: u64) -> u64 {
 fn runs(resent_one_in: u64) -> Vec<SpanRun> {
     let mut streams: [Vec<Span>; 3] = Default::default();
     for number in 0..6000u64 {
-        let (id, start_ns) = (number.to_be_bytes(), number as i64 * SECOND_NS / 10);
+        let id = number.to_be_bytes();
+        let start_ns = number as i64 * SECOND_NS / 10;
         let versions = if random(number, resent_one_in) == 0 { 2 + number % 3 } else { 1 };
         for version in 0..versions {
             let choice = |salt: u64, below| random(number << 8 | version << 4 | salt, below);
@@ -54,7 +55,8 @@ fn last_ns(run: &SpanRun) -> i64 {
 fn compare(runs: &[SpanRun], limit_bytes: u64, searched_runs: usize) -> (usize, bool) {
     let mut finder = VersionFinder::new(&ByteBudget::new("query", limit_bytes)).unwrap();
     let mut table = NewerVersions::new(&ByteBudget::unbounded("twin")).unwrap();
-    let (mut most_runs, mut replaced) = (0, 0);
+    let mut most_runs = 0;
+    let mut replaced = 0;
     for (at, run) in runs.iter().enumerate() {
         if let Some(recent) = &mut finder.recent {
             most_runs = most_runs.max(recent.runs.len());

@@ -134,7 +134,8 @@ proptest! {
             let children = spans.iter().filter(|span| is_parent(one, span)).count();
             prop_assert_eq!(trace.tree().child_count(a), children);
             for (b, other) in spans.iter().enumerate() {
-                let (a, b) = (trace.tree().nested_set(a), trace.tree().nested_set(b));
+                let a = trace.tree().nested_set(a);
+                let b = trace.tree().nested_set(b);
                 let contains = a.left < b.left && b.right < a.right;
                 prop_assert_eq!(contains && a.left > 0, is_ancestor(&spans, one, other) && a.left > 0);
                 prop_assert_eq!(b.left > 0 && b.parent == a.left, is_parent(one, other) && b.left > 0);

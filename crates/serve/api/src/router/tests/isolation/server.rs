@@ -79,9 +79,14 @@ const ENCODER: incident_file::BlockEncoder = |_, _, runs, _| {
 
 impl TestServer {
     pub async fn start(data: DataSet) -> Self {
-        let (folder, base) = (tempfile::tempdir().unwrap(), outage::context(&Arc::default()).await);
-        let (config, limits, registry) = (config(folder.path()), base.limits(), base.registry());
-        let (bucket, clock, pool) = (bucket::Bucket::memory(), base.clock().clone(), base.pool().clone());
+        let folder = tempfile::tempdir().unwrap();
+        let base = outage::context(&Arc::default()).await;
+        let config = config(folder.path());
+        let limits = base.limits();
+        let registry = base.registry();
+        let bucket = bucket::Bucket::memory();
+        let clock = base.clock().clone();
+        let pool = base.pool().clone();
         let shared = store::SharedResources::new(
             config.clone(),
             bucket.clone(),
@@ -180,12 +185,16 @@ impl TestServer {
 
     /// Pushes all signals. The data of a team do not depend on which other teams there are.
     async fn push_step(&self, team: &str, step: i64, start_ns: i64) {
-        let (DataSet { partner, email, card, .. }, trace) = (self.data, trace_id(team, step));
+        let DataSet { partner, email, card, .. } = self.data;
+        let trace = trace_id(team, step);
         let seed: u64 = std::env::var("PROPTEST_RNG_SEED").map_or(0, |seed| seed.parse().unwrap());
         let mut random = StdRng::seed_from_u64(model::stream::fingerprint(trace.as_bytes()) ^ seed);
         let mut time = || start_ns + random.random_range(0..STEP_NS / 2000) * 1000;
-        let (only, version) = (format!("only_{team}"), format!("{team}-{}", step / 5));
-        let (mut streams, mut points, mut spans) = (Vec::new(), Vec::new(), Vec::new());
+        let only = format!("only_{team}");
+        let version = format!("{team}-{}", step / 5);
+        let mut streams = Vec::new();
+        let mut points = Vec::new();
+        let mut spans = Vec::new();
         // Both teams have a service `web`, and each uses both spellings of the namespace.
         for (service, namespace) in [("web", "namespace"), (team, "k8s_namespace_name")] {
             let labels = [
@@ -205,7 +214,8 @@ impl TestServer {
             let values =
                 lines.map(|line| json!([time().to_string(), line, {"trace_id": trace, "sender": email}]));
             streams.push(json!({"stream": model::Labels::from_pairs(labels), "values": values}));
-            let (at, sender) = (time().to_string(), attributes(&[("sender", email)]));
+            let at = time().to_string();
+            let sender = attributes(&[("sender", email)]);
             let exemplar =
                 json!({"timeUnixNano": at, "asDouble": 1, "traceId": trace, "filteredAttributes": sender});
             points.push(json!({"timeUnixNano": at, "asDouble": time() % 997, "attributes": attributes(&labels), "exemplars": [exemplar]}));
@@ -217,7 +227,8 @@ impl TestServer {
         {
             let resource =
                 attributes(&[("k8s.namespace.name", namespace), ("service.name", service), ("card", card)]);
-            let (at, own_name) = (time(), format!("only_{namespace}"));
+            let at = time();
+            let own_name = format!("only_{namespace}");
             let own = attributes(&[("user", email), (&own_name, "1"), ("peer.service", namespace)]);
             let span = json!({
                 "traceId": trace, "spanId": format!("{:016x}", parent + 1), "kind": kind, "name": format!("get {namespace}"),
@@ -238,7 +249,8 @@ impl TestServer {
     /// Adds the things that a server keeps beside its stores.
     async fn report(&self, team: &str) {
         let DataSet { email, card, .. } = self.data;
-        let (text, labels) = (error_line(team, email), json!({"namespace": team, "card": card}));
+        let text = error_line(team, email);
+        let labels = json!({"namespace": team, "card": card});
         let target = |pool: &str| wire::targets::ListedTarget {
             pool: pool.to_owned(),
             url: format!("http://{team}.invalid/{card}"),
@@ -268,7 +280,8 @@ impl TestServer {
         let deployment =
             json!({"service": team, "version": "2", "text": text, "labels": labels, "timeMs": time_ms});
         self.post("/trefoil/api/v1/deployments", deployment).await;
-        let (tenant, query) = (Tenant::single(), format!(r#"{{app="{team}"}} |= "{email}""#));
+        let tenant = Tenant::single();
+        let query = format!(r#"{{app="{team}"}} |= "{email}""#);
         let deletes = self.context.services().deletes.as_ref().unwrap();
         let series = format!(r#"{{app="{team}",user="{email}"}}"#);
         deletes
@@ -296,8 +309,9 @@ impl TestServer {
 
     /// Returns the streams that a tail sends of the past, and while each team pushes a line at `time_ns`.
     pub async fn tail(&self, caller: &Caller, path: &str, time_ns: i64) -> Value {
-        let ((client, socket), router, caller) =
-            (tokio::io::duplex(1 << 20), self.router.clone(), caller.clone());
+        let (client, socket) = tokio::io::duplex(1 << 20);
+        let router = self.router.clone();
+        let caller = caller.clone();
         let service =
             hyper::service::service_fn(move |request| router.clone().oneshot(sent_by(&caller, request)));
         let socket = hyper_util::rt::TokioIo::new(socket);
@@ -305,8 +319,8 @@ impl TestServer {
             hyper::server::conn::http1::Builder::new().serve_connection(socket, service).with_upgrades(),
         );
         let url = escaped(&format!(r#"ws://127.0.0.1{path}?limit=5&query={{app=~".+"}}"#));
-        let (mut frames, mut streams) =
-            (tokio_tungstenite::client_async(url, client).await.unwrap().0, Vec::new());
+        let mut frames = tokio_tungstenite::client_async(url, client).await.unwrap().0;
+        let mut streams = Vec::new();
         while !json!(streams).to_string().contains("end of the tail") {
             let tokio_tungstenite::tungstenite::Message::Text(frame) = frames.next().await.unwrap().unwrap()
             else {

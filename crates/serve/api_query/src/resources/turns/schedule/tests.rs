@@ -34,10 +34,12 @@ fn any_clients(seed: &mut u64, tenant: &'static str, work_min: u32) -> Vec<Clien
 /// The time of a query of `measured` that arrives after `start` beside `others`, and the part of it in which the query waited. The
 /// simulation ends after a minute.
 fn simulate(measured: Client, start: u32, others: &[Client]) -> (u32, u32) {
-    let (clients, tick) = ([&[measured], others].concat(), TICK.as_millis() as u32);
+    let clients = [&[measured], others].concat();
+    let tick = TICK.as_millis() as u32;
     let mut arrivals = Vec::from_iter([start].into_iter().chain(others.iter().map(|client| client.pause)));
     let mut running: Vec<Option<(u64, f64)>> = vec![None; clients.len()];
-    let (mut schedule, mut waited) = (Schedule::default(), 0);
+    let mut schedule = Schedule::default();
+    let mut waited = 0;
     for now in (0..start + 60_000).step_by(tick as usize) {
         for (at, client) in clients.iter().enumerate().filter(|(at, _)| arrivals[*at] <= now) {
             running[at].get_or_insert_with(|| (schedule.add(client.tenant), f64::from(client.work)));

@@ -153,7 +153,8 @@ fn streams_of_containers_can_have_labels_of_their_own() {
     let stream = "__meta_docker_container_log_stream";
     let named = json!([{"source_labels": [stream], "target_label": "stream_of"}]);
     let kept = json!([{"source_labels": [stream], "action": "keep", "regex": "stderr"}]);
-    let (out, err) = (r#"{"log":"a\n","stream":"stdout"}"#, r#"{"log":"a\n","stream":"stderr"}"#);
+    let out = r#"{"log":"a\n","stream":"stdout"}"#;
+    let err = r#"{"log":"a\n","stream":"stderr"}"#;
     assert_eq!(labels(named.clone(), err).as_deref(), Some("stderr"));
     assert_eq!(labels(named.clone(), out).as_deref(), Some("stdout"));
     assert_eq!(labels(named, "no JSON").as_deref(), Some("stdout"));

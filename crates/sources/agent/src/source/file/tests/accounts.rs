@@ -51,7 +51,8 @@ impl Logs {
 
 /// The lines that are neither `found` nor in a listed file. Being listed is enough only if the job names fewer files than the folder has.
 fn unaccounted(logs: &Logs, programs: &[Program], pattern: &str, found: &[String]) -> Vec<String> {
-    let (found, listed): (HashSet<_>, _) = (found.iter().collect(), logs.unread());
+    let found: HashSet<_> = found.iter().collect();
+    let listed = logs.unread();
     let is_excused = |file: &String| pattern == "*.log" && listed.contains_key(file);
     let lines = programs.iter().flat_map(|program| &program.files_of_lines);
     let missing = lines.filter(|(line, file)| !found.contains(line) && !is_excused(file));
@@ -60,7 +61,8 @@ fn unaccounted(logs: &Logs, programs: &[Program], pattern: &str, found: &[String
 }
 
 async fn check_folder(seed: u64) {
-    let (mut logs, mut random) = (Logs::new(), StdRng::seed_from_u64(seed));
+    let mut logs = Logs::new();
+    let mut random = StdRng::seed_from_u64(seed);
     let schemes = [seed, random.random()].map(|number| Scheme::choose(number, &mut random));
     let writes_other_names =
         |scheme: &Scheme| matches!(scheme, Scheme::JavaLogging { .. } | Scheme::OwnNames);
@@ -75,7 +77,8 @@ async fn check_folder(seed: u64) {
         logs.search, logs.closes_files
     );
     let start = |at: usize| Program::start(&logs.path(""), ["api", "shop"][at], schemes[at]);
-    let (mut programs, mut found) = ([start(0), start(1)], Vec::new());
+    let mut programs = [start(0), start(1)];
+    let mut found = Vec::new();
     for program in &mut programs {
         program.write(2);
     }

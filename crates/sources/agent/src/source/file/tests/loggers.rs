@@ -68,7 +68,8 @@ pub struct Program {
 
 impl Program {
     pub fn start(folder: &Path, name: &str, scheme: Scheme) -> Self {
-        let (folder, name) = (folder.to_owned(), name.to_owned());
+        let folder = folder.to_owned();
+        let name = name.to_owned();
         let mut program =
             Self { folder, name, scheme, live: String::new(), rotations: 0, files_of_lines: HashMap::new() };
         program.open();
@@ -90,7 +91,8 @@ impl Program {
     }
 
     pub fn rotate(&mut self) {
-        let (old, name) = (self.live.clone(), self.name.clone());
+        let old = self.live.clone();
+        let name = self.name.clone();
         if !self.folder.join(&old).exists() {
             return;
         }
@@ -146,7 +148,8 @@ impl Program {
 
     /// Creates the file for the next lines.
     fn open(&mut self) {
-        let (name, count) = (&self.name, self.rotations);
+        let name = &self.name;
+        let count = self.rotations;
         self.live = match self.scheme {
             Scheme::Winston { .. } => match (10 + count / 4, count % 4) {
                 (day, 0) => format!("{name}-2026-03-{day}.log"),
@@ -223,9 +226,11 @@ impl Program {
 fn zip(name: &str, text: &[u8]) -> Vec<u8> {
     // Between its header and its checksum, gzip has the same stream.
     let gzip = super::schemes::gzip(text);
-    let (data, checksum) = (&gzip[10..gzip.len() - 8], &gzip[gzip.len() - 8..gzip.len() - 4]);
+    let data = &gzip[10..gzip.len() - 8];
+    let checksum = &gzip[gzip.len() - 8..gzip.len() - 4];
     let number = |value: usize| u32::try_from(value).unwrap().to_le_bytes();
-    let (method, name) = (b"\x14\0\0\0\x08\0\0\0\x21\0".as_slice(), name.as_bytes());
+    let method = b"\x14\0\0\0\x08\0\0\0\x21\0".as_slice();
+    let name = name.as_bytes();
     let facts = [method, checksum, &number(data.len()), &number(text.len()), &number(name.len())].concat();
     let member = [b"PK\x03\x04".as_slice(), &facts, name, data].concat();
     let directory = [b"PK\x01\x02\x14\0".as_slice(), &facts, &[0; 14], name].concat();

@@ -24,7 +24,8 @@ impl Logs {
         let stages: Vec<serde_json::Value> = config::yaml::from_str(&self.stages).unwrap();
         let pipeline = Pipeline::parse(&stages, &StageContext::default()).unwrap();
         let job = Arc::new(Job::new("test", pipeline, Importance::Normal, &self.context));
-        let ((stopping, stop), runtime) = (Stop::new(), tokio::runtime::Handle::current());
+        let (stopping, stop) = Stop::new();
+        let runtime = tokio::runtime::Handle::current();
         let follow = move || {
             let mut follower = FileFollower::new(&config, times, job).unwrap();
             follower.schedule = Schedule::with_notifier(times, notifier);
@@ -63,7 +64,8 @@ async fn wait_for_notification(watch: &FolderWatch) {
 #[tokio::test(flavor = "multi_thread")]
 async fn any_changes_are_noticed_without_checks() {
     let runs = (0..4).map(|seed| async move {
-        let (mut logs, mut random) = (Logs::new(), rand::rngs::StdRng::seed_from_u64(seed));
+        let mut logs = Logs::new();
+        let mut random = rand::rngs::StdRng::seed_from_u64(seed);
         logs.follow("later/*/logs/*.log", WITHOUT_CHECKS, Notifier::of_process());
         for step in 0..12 {
             let folder = format!("later/{}", random.random_range(0..2));
@@ -195,8 +197,10 @@ fn a_folder_that_changes_in_silence_is_polled_from_then_on() {
 #[tokio::test]
 #[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 async fn writes_are_notified_to_each_job_and_reads_are_not() {
-    let (dir, notifier) = (tempfile::tempdir().unwrap(), Notifier::new(start_inotify));
-    let (log, other) = (dir.path().join("a.log"), dir.path().join("a.log.0"));
+    let dir = tempfile::tempdir().unwrap();
+    let notifier = Notifier::new(start_inotify);
+    let log = dir.path().join("a.log");
+    let other = dir.path().join("a.log.0");
     fs::write(&log, "a line\n").unwrap();
     let mut other = File::create(other).unwrap();
     let ended = watch_log(&log, notifier.clone(), NEVER);

@@ -14,7 +14,8 @@ pub(super) fn gzip(text: &[u8]) -> Vec<u8> {
 }
 
 async fn check_history(seed: u64) {
-    let (mut logs, mut random) = (Logs::new(), StdRng::seed_from_u64(seed));
+    let mut logs = Logs::new();
+    let mut random = StdRng::seed_from_u64(seed);
     let mut logger =
         Logger::new(&logs.path(""), seed as usize, &mut |count| random.random_range(0..count), gzip).unwrap();
     let mut steps = format!("seed {seed}: {logger:?}");

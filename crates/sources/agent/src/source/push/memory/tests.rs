@@ -19,7 +19,8 @@ fn status<T>(result: PushResult<T>) -> u16 {
 #[test]
 fn the_default_follows_the_container() {
     let small = memory(0, 128 * MIB);
-    let (mut one, mut other) = (small.reservation(), small.reservation());
+    let mut one = small.reservation();
+    let mut other = small.reservation();
     assert_eq!(
         [one.hold(65 * MIB), one.hold(60 * MIB), other.hold(5 * MIB), other.hold(4 * MIB)].map(status),
         [413, 200, 503, 200]
@@ -40,10 +41,8 @@ fn a_large_host_takes_one_huge_push_at_a_time_beside_small_ones() {
 
 #[test]
 fn decompression_stays_within_the_budget() {
-    let (memory, format) = (
-        memory(8 * MIB, 0),
-        BodyFormat { compression: Some(Encoding::Zstd), message: MessageFormat::LokiJson },
-    );
+    let memory = memory(8 * MIB, 0);
+    let format = BodyFormat { compression: Some(Encoding::Zstd), message: MessageFormat::LokiJson };
     let unpack = |bytes: u64| {
         let body = zstd::bulk::compress(&vec![b' '; bytes as usize], 1).unwrap();
         memory

@@ -34,7 +34,8 @@ pub fn on_attributes<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>) -> Resul
 /// `aggregate_on_attribute_value`.
 pub fn on_attribute_value<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>) -> Result<Value<'a>> {
     let function = function(call, ctx)?;
-    let (key, values) = (call.text(1, ctx)?.into_owned(), call.list(2, ctx)?);
+    let key = call.text(1, ctx)?.into_owned();
+    let values = call.list(2, ctx)?;
     let new = AnyValue::String(call.text(3, ctx)?.into_owned().into_bytes().into());
     aggregate(call, ctx, function, |point| {
         for pair in point.attributes_mut() {

@@ -94,7 +94,8 @@ fn of_bounds(point: &mut Record<'_>, percentile: f64) -> Option<f64> {
         return Some(f64::NAN);
     }
     let (at, share) = place_of(&counts, rank(point, percentile))?;
-    let (min, max) = (float(point, 11), float(point, 12));
+    let min = float(point, 11);
+    let max = float(point, 12);
     // The outer buckets are open-ended. Close them with `min` and `max` if these are known. Otherwise the
     // first one starts at 0 unless its bound is negative, and the last one gives its lower bound.
     let (lower, upper) = match at {
@@ -116,15 +117,18 @@ fn of_bounds(point: &mut Record<'_>, percentile: f64) -> Option<f64> {
 
 /// Returns a percentile of an exponential histogram, interpolated logarithmically within its bucket.
 fn of_exponential(point: &mut Record<'_>, percentile: f64) -> Option<f64> {
-    let (positive, negative) = (Buckets::of(point, 8), Buckets::of(point, 9));
-    let (zero, scale) = (point.number(7), scale_of(point));
+    let positive = Buckets::of(point, 8);
+    let negative = Buckets::of(point, 9);
+    let zero = point.number(7);
+    let scale = scale_of(point);
     if point.number(4) == 0 {
         return Some(f64::NAN);
     }
     let rank = rank(point, percentile);
     let value = |buckets: &Buckets, at: usize, share: f64| {
         let index = buckets.offset.saturating_add(at as i64);
-        let (lower, upper) = (bound(index, scale), bound(index.saturating_add(1), scale));
+        let lower = bound(index, scale);
+        let upper = bound(index.saturating_add(1), scale);
         (lower.log2() + share * (upper.log2() - lower.log2())).exp2()
     };
     // The lowest values are in the last negative bucket, so these buckets are searched in reverse.
@@ -145,7 +149,8 @@ fn of_exponential(point: &mut Record<'_>, percentile: f64) -> Option<f64> {
 
 /// `merge_histogram_buckets`, for one point or for all of a metric.
 pub fn merge<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>) -> Result<Value<'a>> {
-    let (target, method) = (call.float(0, ctx)?, call.text_or(1, "remove_explicit_bound", ctx)?);
+    let target = call.float(0, ctx)?;
+    let method = call.text_or(1, "remove_explicit_bound", ctx)?;
     let merge = match &*method {
         "remove_explicit_bound" => remove_bound,
         "limit_buckets" if target >= 1.0 && target.fract() == 0.0 => limit_buckets,
@@ -251,10 +256,12 @@ fn with_own_bounds<'a>(old: &mut Record<'a>, distribution: &str, bounds: &[f64])
     if bounds[0] == 0.0 {
         counts[0] = old.number(7);
     }
-    let (buckets, scale) = (Buckets::of(old, 8), scale_of(old));
+    let buckets = Buckets::of(old, 8);
+    let scale = scale_of(old);
     for (at, count) in buckets.counts.iter().enumerate().filter(|(_, count)| **count > 0) {
         let index = buckets.offset.saturating_add(at as i64);
-        let (lower, upper) = (bound(index, scale), bound(index.saturating_add(1), scale));
+        let lower = bound(index, scale);
+        let upper = bound(index.saturating_add(1), scale);
         spread(&mut counts, *count, (lower, upper), distribution, bounds);
     }
     set_fixed_values(&mut point, 6, counts.into_iter());

@@ -72,7 +72,8 @@ fn add_sum<'a>(ctx: &mut EvalContext<'_, 'a>, mut new: Record<'a>, temporality: 
 
 /// `convert_summary_count_val_to_sum` and `convert_summary_sum_val_to_sum`.
 pub fn of_summary<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>, is_count: bool) -> Result<Value<'a>> {
-    let (temporality, is_monotonic) = (temporality(&call.text(0, ctx)?)?, call.flag(1, false, ctx)?);
+    let temporality = temporality(&call.text(0, ctx)?)?;
+    let is_monotonic = call.flag(1, false, ctx)?;
     let suffix = call.text_or(2, if is_count { "_count" } else { "_sum" }, ctx)?.into_owned();
     if let Some(metric) = metric_of(ctx, &[SUMMARY])? {
         let points = values(metric, is_count);
@@ -93,7 +94,8 @@ pub fn quantiles<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>) -> Result<Va
         let messages: Vec<FieldContent<'_>> = summary.all_fields(6).cloned().collect();
         for message in messages {
             let FieldContent::Bytes(message) = message else { continue };
-            let (mut quantile, mut value) = (0.0, 0.0);
+            let mut quantile = 0.0;
+            let mut value = 0.0;
             let mut fields = FieldReader::new(&message, "quantile");
             while let Ok(Some((number, FieldValue::Fixed64(bits)))) = fields.next_field() {
                 *(if number == 1 { &mut quantile } else { &mut value }) = f64::from_bits(bits);

@@ -157,7 +157,8 @@ impl Buckets {
     }
 
     pub fn set(&self, point: &mut Record<'_>, number: u32) {
-        let (mut message, mut packed) = (Vec::new(), Vec::new());
+        let mut message = Vec::new();
+        let mut packed = Vec::new();
         put_varint(&mut message, 1, zigzag(self.offset));
         self.counts.iter().for_each(|count| varint::put(&mut packed, *count));
         put_bytes(&mut message, 2, &packed);

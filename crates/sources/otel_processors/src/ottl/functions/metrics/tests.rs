@@ -73,7 +73,9 @@ fn after(statement: &str, metric: Record<'static>) -> Vec<String> {
 
 fn shown(metric: &mut Record<'_>) -> String {
     let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
-    let (name, unit, kind) = (text(&metric.text(NAME)), text(&metric.text(UNIT)), metric.inner_number());
+    let name = text(&metric.text(NAME));
+    let unit = text(&metric.text(UNIT));
+    let kind = metric.inner_number();
     let points = metric.take_inner().into_iter().map(|mut point| {
         let attributes = point
             .attributes()

@@ -8,7 +8,8 @@ fn value(function: &str, xml: &str, rest: &str) -> base::Result<String> {
         |text: &str| format!("\"{}\"", text.replace('\\', "\\\\").replace('"', "\\\"").replace('\n', "\\n"));
     let statement = format!("set(attributes[\"out\"], {function}({}{rest}))", quoted(xml));
     let statement = Statement::parse(&statement, Context::Log)?;
-    let (mut resource, mut log) = (Record::new(&RESOURCE), Record::new(&LOG));
+    let mut resource = Record::new(&RESOURCE);
+    let mut log = Record::new(&LOG);
     let mut ctx = EvalContext { item: Some(&mut log), ..EvalContext::new(&mut resource, 0) };
     statement.run(&mut ctx)?;
     let out = log.attributes().first().map(|pair| pair.value.text().into_owned());

@@ -54,7 +54,8 @@ impl Tree {
         let wrong = |error: &dyn fmt::Display| Error::invalid(format!("the text is no XML: {error}"));
         let mut tree = Self { nodes: vec![Node { content: Content::Document, children: Vec::new() }] };
         let mut reader = Reader::from_str(text);
-        let (mut open, mut has_element) = (vec![ROOT], false);
+        let mut open = vec![ROOT];
+        let mut has_element = false;
         loop {
             let parent = open.last().copied().unwrap_or(ROOT);
             match reader.read_event().map_err(|error| wrong(&error))? {
@@ -134,7 +135,8 @@ impl Tree {
 
     /// A node with all nodes in it.
     pub fn descendants(&self, node: usize) -> Vec<usize> {
-        let (mut found, mut open) = (Vec::new(), vec![node]);
+        let mut found = Vec::new();
+        let mut open = vec![node];
         while let Some(node) = open.pop().filter(|_| text_budget::spend(size_of::<usize>())) {
             found.push(node);
             open.extend(self.nodes[node].children.iter().rev());

@@ -26,7 +26,8 @@ async fn meet(client: &SecretTls, server: &SecretTls) -> bool {
 /// Programs up to revision 195db626 ask every server for the same name, and know one secret.
 #[tokio::test]
 async fn earlier_programs_take_part_until_they_are_updated() {
-    let (old, new) = ("the secret until now", "the secret from now on");
+    let old = "the secret until now";
+    let new = "the secret from now on";
     let mut earlier = SecretTls::new(&[old], false).unwrap();
     earlier.clients[0].name = ServerName::try_from("trefoil").unwrap();
     for secrets in [&[old][..], &[new, old]] {

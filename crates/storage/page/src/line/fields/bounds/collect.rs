@@ -79,7 +79,9 @@ impl TableValues<'_> {
             *line_counts.get_mut(*template as usize)? += 1;
         }
         let column_ranges: Vec<OnceCell<Ranges>> = vec![OnceCell::new(); self.columns.len()];
-        let (mut fields, mut is_parsed, mut left_lines) = (Fields::default(), Vec::new(), 0);
+        let mut fields = Fields::default();
+        let mut is_parsed = Vec::new();
+        let mut left_lines = 0;
         for (template, line_count) in line_counts.into_iter().enumerate() {
             let slots = templates.slots(template);
             let ranges_of_slot = |slot: usize| {
@@ -191,7 +193,9 @@ fn widen(ranges: &mut Vec<UnitRange>, unit: &[u8], min: f64, max: f64) -> Option
 /// The number and the unit of a value such as `12` or `1.5ms`. `None` for every other notation.
 #[inline]
 fn split_unit(value: &[u8]) -> Option<(f64, &[u8])> {
-    let (mut digits, mut point, mut len) = (0u64, None, 0);
+    let mut digits = 0u64;
+    let mut point = None;
+    let mut len = 0;
     for byte in value {
         match byte {
             b'0'..=b'9' => digits = digits.wrapping_mul(10).wrapping_add(u64::from(byte - b'0')),

@@ -14,7 +14,8 @@ fn bounds_of(lines: impl Iterator<Item = String>) -> FieldBounds {
 }
 
 fn records(bounds: &FieldBounds) -> Vec<String> {
-    let (mut input, text) = (bounds.bytes(), String::from_utf8_lossy);
+    let mut input = bounds.bytes();
+    let text = String::from_utf8_lossy;
     let describe = |Record { formats, name, unit, min, max }| {
         format!("{formats} {} {min}..{max}{}", text(name), text(unit))
     };
@@ -29,7 +30,8 @@ fn at_least(format: LineFormat, name: &str, min: f64) -> RangeFilter {
     };
     let reader = NumberReader { name: "milliseconds", unit: "ms", read };
     let comparisons = Some(Comparisons { reader, thresholds: vec![min], required: Some(min..=f64::MAX) });
-    let (name, outcome) = (name.to_owned(), Arc::new(|_: &str| None));
+    let name = name.to_owned();
+    let outcome = Arc::new(|_: &str| None);
     let tested = vec![TestedField { name: name.clone(), description: String::new(), outcome, comparisons }];
     RangeFilter::all_of(&FieldProjection { tested, ..FieldProjection::new(format, vec![name]) })
         .next()

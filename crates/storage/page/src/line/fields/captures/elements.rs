@@ -91,7 +91,8 @@ impl<'t> Elements<'t> {
         let mut elements = Vec::new();
         let mut cursor = template.cursor();
         loop {
-            let (start, column) = (cursor.position, cursor.column());
+            let start = cursor.position;
+            let column = cursor.column();
             let kind = match cursor.peek() {
                 Next::End => return Self(elements),
                 Next::Byte(byte) => ElementKind::Byte(byte),
@@ -234,7 +235,9 @@ impl<'t> Elements<'t> {
 
     /// Compares the elements from `at` on with `text`.
     pub fn compare_text(&self, at: usize, text: &[u8]) -> Comparison {
-        let (mut at, mut rest, mut maybe_empty_value) = (at, text, None);
+        let mut at = at;
+        let mut rest = text;
+        let mut maybe_empty_value = None;
         while let Some((first, tail)) = rest.split_first() {
             match self.0.get(at).map(|element| &element.kind) {
                 Some(ElementKind::Byte(byte)) if byte == first => rest = tail,

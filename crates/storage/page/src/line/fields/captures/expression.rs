@@ -85,7 +85,8 @@ fn find_regexp(elements: &Elements<'_>, pieces: &[RegexpPiece]) -> Result<PieceR
         _ => 0,
     };
     let unproven = |ambiguity: Option<Ambiguity>| Unproven { front: front_until(start), ambiguity };
-    let (mut ranges, mut at) = (front_until(start), start);
+    let mut ranges = front_until(start);
+    let mut at = start;
     for piece in pieces {
         let comparison = match piece {
             RegexpPiece::Text(text) => elements.compare_text(at, text),

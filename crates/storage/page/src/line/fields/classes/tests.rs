@@ -79,7 +79,9 @@ proptest! {
         // The second page finds the outcomes of the first one in the tables.
         for [a, b, c] in kinds {
             let line = |(at, random): (usize, &[u32; 4])| {
-                let (a, b, c) = (value(a, at, random[0]), value(b, at, random[1]), value(c, at, random[2]));
+                let a = value(a, at, random[0]);
+                let b = value(b, at, random[1]);
+                let c = value(c, at, random[2]);
                 match random[3] % template_count {
                     0 => format!("a={a} b={b} c={c}"),
                     1 => format!("a={a} b={b} c={c} slow"),

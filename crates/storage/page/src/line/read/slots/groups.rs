@@ -106,7 +106,8 @@ impl ColumnGroup {
             }
             return positions;
         }
-        let (mut positions, mut len) = (vec![0; row_count], 0);
+        let mut positions = vec![0; row_count];
+        let mut len = 0;
         for (first, slots) in rows {
             // If a row has no projected value, `len` does not advance, so the next row overwrites this position.
             positions[len] = first.wrapping_add(slots.last_projected);

@@ -18,7 +18,8 @@ fn table(slots_by_template: &[Vec<u32>], columns: u32) -> Table {
         };
         Column { value_count: 1000, encoding }
     };
-    let (template_coding, template_ids) = (IndexCoding::Zero, StreamId(0));
+    let template_coding = IndexCoding::Zero;
+    let template_ids = StreamId(0);
     let columns = (0..columns).map(column).collect();
     Table { rows: 0, text_bytes: 0, template_coding, template_ids, templates, columns }
 }

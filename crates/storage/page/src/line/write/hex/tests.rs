@@ -8,7 +8,8 @@ proptest! {
         values in prop::collection::vec("[0-9a-f]{1,20}|[0-9A-F]{8,17}|[0-9]{8}|[0-9a-fA-Fg@`:/]{8,9}|\\PC{8}", 1..4),
     ) {
         let mut packer = HexPacker::with_capacity(0);
-        let (mut expected, mut cases) = (Vec::new(), vec![HexCase::Lower, HexCase::Upper]);
+        let mut expected = Vec::new();
+        let mut cases = vec![HexCase::Lower, HexCase::Upper];
         for value in &values {
             cases.retain(|case| value.bytes().all(|byte| case.has_digit(byte)));
             prop_assert_eq!(packer.add(value.as_bytes()), cases.first().copied());

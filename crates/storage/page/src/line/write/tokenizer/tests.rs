@@ -11,11 +11,14 @@ fn naive(text: &[u8]) -> Vec<Range<usize>> {
         }
         at
     };
-    let (mut at, mut may_have_quotes, mut values) = (0, true, Vec::new());
+    let mut at = 0;
+    let mut may_have_quotes = true;
+    let mut values = Vec::new();
     while at < text.len() {
         let (value, next) = if has_class(at, WORD) {
             let end = run_end(at, WORD);
-            let (mut from, mut to) = (at, end);
+            let mut from = at;
+            let mut to = end;
             while from < to && has_class(from, JOINER) {
                 from += 1;
             }

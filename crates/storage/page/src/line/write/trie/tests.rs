@@ -39,7 +39,8 @@ proptest! {
             start += line.len();
             let mut expected = Vec::new();
             tokenize(all, row, mode, &mut expected);
-            let (mut cursor, mut values) = (Cursor::new(all, row, mode), Vec::new());
+            let mut cursor = Cursor::new(all, row, mode);
+            let mut values = Vec::new();
             let last_node = loop {
                 let step = trie.step(all, &mut cursor, &hasher);
                 match step.value {

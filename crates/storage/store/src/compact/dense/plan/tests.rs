@@ -6,7 +6,8 @@ const MIB: u64 = 1 << 20;
 
 /// A full block of `size_bytes` with the rows of one hour, which were received at once.
 fn block(hour: i64, size_bytes: u64) -> BlockMeta {
-    let (min_ns, max_ns) = (hour * HOUR_NS, (hour + 1) * HOUR_NS - 1);
+    let min_ns = hour * HOUR_NS;
+    let max_ns = (hour + 1) * HOUR_NS - 1;
     BlockMeta {
         name: format!("fake/logs/1970-01-01/{hour}.block"),
         tenant: Tenant::single(),

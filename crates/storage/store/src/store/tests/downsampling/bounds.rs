@@ -35,7 +35,9 @@ fn scraped(
     (spacing_ns, jitter_ms): (i64, u64),
     mut next: impl FnMut(&mut Random, i64, f64) -> f64,
 ) -> SampleList {
-    let (mut samples, mut value, mut at) = (Vec::new(), 1.0, 0);
+    let mut samples = Vec::new();
+    let mut value = 1.0;
+    let mut at = 0;
     while at < LENGTH_NS / spacing_ns {
         let ts_ns =
             FIRST_NS + at * spacing_ns + 3 * SECOND_NS + random.below(jitter_ms + 1) as i64 * 1_000_000;
@@ -52,7 +54,9 @@ fn scraped(
 }
 
 fn series(seed: u64) -> BTreeMap<&'static str, SampleList> {
-    let (random, regular, late) = (&mut Random(seed), (STEP_NS, 0), (STEP_NS, 700));
+    let random = &mut Random(seed);
+    let regular = (STEP_NS, 0);
+    let late = (STEP_NS, 700);
     let counter = |resets_in: u64| {
         move |random: &mut Random, at: i64, value: f64| match random.below(resets_in) {
             0 => 0.0,
@@ -197,10 +201,12 @@ async fn check(
         after.retain(|key, _| before.contains_key(key) || !(*function == "increase" && is_short(&key.0)));
         assert_eq!(Vec::from_iter(before.keys()), Vec::from_iter(after.keys()), "{function} {minutes}");
         for (((name, end_ns), before), after) in before.iter().zip(after.into_values()) {
-            let (window, samples) = ((*function, minutes * MINUTE_NS), &series[name.as_str()]);
+            let window = (*function, minutes * MINUTE_NS);
+            let samples = &series[name.as_str()];
             let (least, most) =
                 bounds(window, (name.as_str(), samples.as_slice()), (*end_ns, *before), intervals_ns);
-            let (rounding, minute) = (1e-9 * after.abs().max(1.0), (end_ns - FIRST_NS) / MINUTE_NS);
+            let rounding = 1e-9 * after.abs().max(1.0);
+            let minute = (end_ns - FIRST_NS) / MINUTE_NS;
             assert!(
                 (least - rounding..=most + rounding).contains(&after),
                 "{function}({name}[{minutes}m]) at minute {minute} was {before} and is {after}, not {least} to {most}, after {intervals_ns:?}"
@@ -214,7 +220,8 @@ async fn check_partial_restoration(store: &Arc<Store>) {
     for function in ["rate", "irate", "changes", "sum_over_time", "min_over_time", "first_over_time"] {
         let text = query(function, 50);
         let of_all = format!(r#"{text} or (mad_over_time({{series!=""}}[1d] @ end()) < 0)"#);
-        let (some, all) = (points(store, &text).await, points(store, &of_all).await);
+        let some = points(store, &text).await;
+        let all = points(store, &of_all).await;
         assert_eq!(Vec::from_iter(some.keys()), Vec::from_iter(all.keys()), "{text}");
         for ((key, some), all) in some.iter().zip(all.values()) {
             assert!(
@@ -253,9 +260,11 @@ async fn open_with_pin(setup: &mut TestSetup) -> (Arc<Store>, Arc<Mutex<Vec<Down
 
 #[tokio::test(flavor = "multi_thread")]
 async fn answers_stay_within_their_bounds() {
-    let (short_ns, long_ns) = (5 * MINUTE_NS, HOUR_NS);
+    let short_ns = 5 * MINUTE_NS;
+    let long_ns = HOUR_NS;
     for (seed, intervals_ns) in [(1, &[short_ns, long_ns][..]), (2, &[long_ns][..])] {
-        let (series, mut setup) = (series(seed), TestSetup::new());
+        let series = series(seed);
+        let mut setup = TestSetup::new();
         let (store, rules) = open_with_pin(&mut setup).await;
         let downsample = async || {
             assert!(store.engine.downsample(NOW_NS, CompactionMode::Forced).await.unwrap() > 0);
@@ -264,7 +273,8 @@ async fn answers_stay_within_their_bounds() {
         write(&store, &series, NOW_NS - 1).await;
         let mut before = answers(&store).await;
         for (count, interval_ns) in (1..).zip(intervals_ns) {
-            let (selector, after) = (r#"{series!="other",series!=""}"#.to_owned(), Period(DAY_NS));
+            let selector = r#"{series!="other",series!=""}"#.to_owned();
+            let after = Period(DAY_NS);
             rules.lock().push(DownsamplingRule { selector, after, interval: Period(*interval_ns) });
             downsample().await;
             check(&store, &series, &before, &intervals_ns[..count]).await;

@@ -154,7 +154,8 @@ async fn keys_wait_for_the_bucket_and_for_the_commit_of_their_block() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_merge_keeps_the_blocks_that_its_process_has_not_heard_of() {
     let setup = full_blocks();
-    let (writer, node) = (setup.open().await, other_node(&setup));
+    let writer = setup.open().await;
+    let node = other_node(&setup);
     write_indexes(&writer, 0..8).await;
     let compactor = node.open().await;
     write_indexes(&writer, 8..DAYS).await;
@@ -176,7 +177,8 @@ async fn a_merge_keeps_the_blocks_that_its_process_has_not_heard_of() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_query_reads_the_manifests_of_its_range_and_follows_a_merge() {
     let setup = full_blocks();
-    let (writer, node) = (setup.open().await, other_node(&setup));
+    let writer = setup.open().await;
+    let node = other_node(&setup);
     write_indexes(&writer, 0..DAYS).await;
     let querier = node.open().await;
     let recent =
@@ -223,7 +225,8 @@ async fn an_index_loses_its_removed_blocks_within_a_week_unless_it_expires() {
 #[tokio::test(flavor = "multi_thread")]
 async fn the_index_of_a_tenant_that_was_large_only_between_two_rounds_is_deleted() {
     let setup = full_blocks();
-    let (writer, node) = (setup.open().await, other_node(&setup));
+    let writer = setup.open().await;
+    let node = other_node(&setup);
     let compactor = node.open().await;
     maintain(&compactor).await;
     write_indexes(&writer, 0..8).await;
@@ -241,7 +244,8 @@ async fn the_index_of_a_tenant_that_was_large_only_between_two_rounds_is_deleted
 async fn without_a_delay_replaced_parts_are_deleted_at_once_and_other_nodes_list_again() {
     let mut setup = full_blocks();
     setup.config.compactor.retention_delete_delay = Period(0);
-    let (writer, node) = (setup.open().await, other_node(&setup));
+    let writer = setup.open().await;
+    let node = other_node(&setup);
     write_indexes(&writer, 0..DAYS).await;
     let querier = node.open().await;
     // This reads the manifests, and no part.

@@ -5,7 +5,8 @@ use futures_util::TryStreamExt as _;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn samples_that_wait_in_a_head_while_their_day_is_aggregated_count_once_even_without_the_rule() {
-    let (mut metrics, raw) = (Metrics::new().await, Metrics::new().await);
+    let mut metrics = Metrics::new().await;
+    let raw = Metrics::new().await;
     raw.write(4, SCRAPES).await;
     let before = raw.answers().await;
     for (pod, scrapes) in [(1, SCRAPES), (0, -3..3), (2, -240..-70), (4, SCRAPES)] {
@@ -25,7 +26,8 @@ async fn samples_that_wait_in_a_head_while_their_day_is_aggregated_count_once_ev
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_changed_rule_adds_no_series_to_a_second_sum() {
-    let (metrics, raw) = (Metrics::new().await, Metrics::new().await);
+    let metrics = Metrics::new().await;
+    let raw = Metrics::new().await;
     raw.write(4, SCRAPES).await;
     metrics.aggregate(NOW_NS).await;
     metrics.limits.lock().label_aggregation.push(rule("zone"));
@@ -41,9 +43,12 @@ async fn a_changed_rule_adds_no_series_to_a_second_sum() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_selection_reports_an_aggregation_during_it_only_if_samples_can_count_twice() {
     for has_repeats in [false, true] {
-        let (metrics, partial) = (Metrics::new().await, model::PartialResponse::default());
+        let metrics = Metrics::new().await;
+        let partial = model::PartialResponse::default();
         metrics.store.append(Metrics::batch(if has_repeats { 1 } else { 4 }, SCRAPES)).await.unwrap();
-        let (signal, range, completeness) = (Signal::Sample, TimeRange::ALL, partial.completeness());
+        let signal = Signal::Sample;
+        let range = TimeRange::ALL;
+        let completeness = partial.completeness();
         let all =
             Selection { signal, range, completeness, matchers: Vec::new(), ..selection(Direction::Forward) };
         let mut runs = metrics.store.select(all);

@@ -11,7 +11,8 @@ async fn totals(metrics: &Metrics) -> [Points; 2] {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn series_never_return_beside_their_sums_but_other_rows_of_their_blocks_do() {
-    let (metrics, mut backups) = (Metrics::new().await, Vec::new());
+    let metrics = Metrics::new().await;
+    let mut backups = Vec::new();
     let summaries = metrics.points("summary", 50, MINUTE_NS).await;
     for (now_ns, without) in [(FIRST_DAY_DUE_NS, "pod"), (NOW_NS, "pod"), (NOW_NS, "zone")] {
         backups.push(Backup::of(&metrics.store).await);
@@ -30,7 +31,8 @@ async fn series_never_return_beside_their_sums_but_other_rows_of_their_blocks_do
 
 #[tokio::test(flavor = "multi_thread")]
 async fn sums_never_arrive_beside_their_series() {
-    let (metrics, raw) = (Metrics::new().await, Metrics::new().await);
+    let metrics = Metrics::new().await;
+    let raw = Metrics::new().await;
     let before = totals(&raw).await;
     for now_ns in [FIRST_DAY_DUE_NS, NOW_NS] {
         metrics.aggregate(now_ns).await;
@@ -48,7 +50,8 @@ async fn what_a_sum_has_lost_returns_only_from_a_backup_with_that_sum() {
     let metrics = Metrics::new().await;
     let raw = Backup::of(&metrics.store).await;
     metrics.aggregate(NOW_NS).await;
-    let (aggregated, before) = (Backup::of(&metrics.store).await, totals(&metrics).await);
+    let aggregated = Backup::of(&metrics.store).await;
+    let before = totals(&metrics).await;
     // The second request also removes the record of the members.
     for end_ns in [MIDNIGHT_NS - 10 * MINUTE_NS, MIDNIGHT_NS + 10 * MINUTE_NS] {
         let mistake =
@@ -65,8 +68,10 @@ async fn what_a_sum_has_lost_returns_only_from_a_backup_with_that_sum() {
 #[tokio::test(flavor = "multi_thread")]
 async fn downsampled_series_get_their_samples_back() {
     let metrics = Metrics::new().await;
-    let (backup, before) = (Backup::of(&metrics.store).await, totals(&metrics).await);
-    let (after, interval) = (Period(DAY_NS), Period(10 * MINUTE_NS));
+    let backup = Backup::of(&metrics.store).await;
+    let before = totals(&metrics).await;
+    let after = Period(DAY_NS);
+    let interval = Period(10 * MINUTE_NS);
     metrics.limits.lock().downsampling =
         vec![DownsamplingRule { after, interval, ..DownsamplingRule::default() }];
     assert!(metrics.store.engine.downsample(NOW_NS, CompactionMode::Forced).await.unwrap() > 0);

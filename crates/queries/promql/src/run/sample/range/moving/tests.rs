@@ -11,7 +11,8 @@ fn series(seed: u64) -> Samples {
         state ^= state << 17;
         state % below
     };
-    let (mut ts_ns, mut value) = (0, 0.0);
+    let mut ts_ns = 0;
+    let mut value = 0.0;
     let floats = (0..random(60)).map(|_| {
         let is_steady = seed % 3 == 1 || seed.is_multiple_of(3) && random(8) > 0;
         ts_ns += if is_steady {
@@ -47,7 +48,9 @@ fn moving(run: impl FnOnce(&mut dyn FnMut(FloatWindow), &mut dyn FnMut(u32, f64)
 
 /// Results of [`MovingWindows::changes`], with the number of samples that were new to any window. Checks the count of each step.
 fn changes(windows: MovingWindows<'_>, is_counter: bool, divisor: f64) -> (Points, usize) {
-    let (mut points, mut counts, mut new) = (Vec::new(), vec![0; windows.ends_ns.len()], 0);
+    let mut points = Vec::new();
+    let mut counts = vec![0; windows.ends_ns.len()];
+    let mut new = 0;
     let count = |window: FloatWindow| {
         for step in window.step..window.step + window.steps {
             counts[step as usize] += window.sample_count();
@@ -111,13 +114,15 @@ fn moving_windows_have_the_results_of_single_ones() {
 fn repeated_windows_have_the_changes_of_single_ones() {
     const SECOND_NS: i64 = 1_000_000_000;
     for seed in 0..600 {
-        let (interval_ns, mut samples) = (15 * SECOND_NS, series(seed));
+        let interval_ns = 15 * SECOND_NS;
+        let mut samples = series(seed);
         let mut total = 0.0;
         for (at, sample) in (0..).zip(&mut samples.floats) {
             total += if sample.1.is_nan() { 0.0 } else { sample.1.abs() };
             *sample = (7 * SECOND_NS + at * interval_ns, if seed % 3 == 0 { sample.1 } else { total });
         }
-        let (range_ns, step_ns) = ((5 + seed as i64 % 97) * SECOND_NS, (1 + seed as i64 % 5) * interval_ns);
+        let range_ns = (5 + seed as i64 % 97) * SECOND_NS;
+        let step_ns = (1 + seed as i64 % 5) * interval_ns;
         let ends_ns: Vec<i64> = (0..seed as i64 % 41).map(|step| step * step_ns).collect();
         let windows = MovingWindows { samples: &samples.floats, range_ns, ends_ns: &ends_ns };
         for is_counter in [true, false] {
