@@ -1,6 +1,6 @@
 //! The view of a store in which [the server's own streams](OwnStream) match only selectors that name them.
 //!
-//! The view only adds ordinary matchers, so stores, caches and nodes that run earlier releases need no
+//! The view only adds ordinary matchers, so stores, caches and other nodes need no
 //! support for it.
 
 use base::Result;

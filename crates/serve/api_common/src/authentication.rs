@@ -21,7 +21,7 @@ use http::{HeaderMap, HeaderValue, header};
 use sessions::{Proof, SignIn};
 use std::sync::Arc;
 
-/// Scheme of the `Authorization` header that identifies the original sender when a node forwards a request. Older nodes reject it.
+/// Scheme of the `Authorization` header that identifies the original sender when a node forwards a request.
 const NODE_SCHEME: &str = "Trefoil-Node ";
 
 /// Request extension that allows credentials other than tokens, such as cookies. The push ports do not add it, because a proxy may forward
