@@ -18,6 +18,7 @@ mod sizes;
 mod tenant_state;
 mod terms;
 mod test_switches;
+mod tuple_bindings;
 mod wording;
 
 use crate::{monitoring, source};
@@ -34,12 +35,13 @@ pub fn run() -> Result<(), String> {
 
 fn findings() -> Vec<String> {
     let sources = source::all();
+    let fuzz_targets = source::below(&["fuzz/fuzz_targets"], &["rs"]);
     let markdown = source::markdown();
     let ui = source::below(&["ui/src"], &["svelte", "ts"]);
     let mut findings = layers::check(&source::root());
     findings.extend(banned::check(&sources));
     findings.extend(outside_paths::check(&sources));
-    findings.extend(outside_paths::check(&source::below(&["fuzz/fuzz_targets"], &["rs"])));
+    findings.extend(outside_paths::check(&fuzz_targets));
     findings.extend(clocks::check(&sources));
     findings.extend(cycles::check(&sources));
     findings.extend(dependencies::check(&source::root(), &sources));
@@ -57,6 +59,8 @@ fn findings() -> Vec<String> {
     findings.extend(wording::check(&sources));
     findings.extend(monitoring::check(&sources));
     findings.extend(sizes::check(&sources));
+    findings.extend(tuple_bindings::check(&sources));
+    findings.extend(tuple_bindings::check(&fuzz_targets));
     findings
 }
 
