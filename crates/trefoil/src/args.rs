@@ -267,6 +267,9 @@ pub const AGENT_DATA_DIRECTORY: &str = agent::runtime::DEFAULT_DIRECTORY;
 pub struct AgentRunOptions {
     /// Files, directories and glob patterns to tail; `-` reads standard input [default: all logs found on this host]
     pub paths: Vec<String>,
+    /// Encoding of the named files that have no byte order mark, such as `utf-16le`
+    #[arg(long, requires = "paths")]
+    pub encoding: Option<String>,
     /// Server that receives all data, such as `http://logs:3100`; can be repeated [default: http://127.0.0.1:3100]
     #[arg(long, short, env = "TREFOIL_SERVER")]
     pub server: Vec<String>,
@@ -321,6 +324,7 @@ impl AgentRunOptions {
     pub fn source(&self) -> agent_loader::ConfigSource {
         let Self {
             paths,
+            encoding,
             server,
             config_file,
             expand_env,
@@ -339,6 +343,7 @@ impl AgentRunOptions {
         } = self.clone();
         agent_loader::ConfigSource {
             paths,
+            encoding,
             server,
             config_file,
             expand_env,

@@ -40,6 +40,8 @@ const SERVICE_LABELS: [&str; 4] = ["service_name", "service", "app", "job"];
 pub struct ConfigSource {
     /// Files, folders and patterns to follow; `-` is standard input.
     pub paths: Vec<String>,
+    /// Encoding of the files among `paths` that have no byte order mark.
+    pub encoding: Option<String>,
     /// The servers that receive all data.
     pub server: Vec<String>,
     /// Configuration file, a folder with several, or a URL.
@@ -326,7 +328,11 @@ fn named_sources(options: &ConfigSource, labels: &Map<String, Value>) -> Vec<Val
     let files: Vec<Value> =
         paths.iter().filter(|path| *path != "-").map(|path| file_group(&absolute(path), &labels)).collect();
     if !files.is_empty() {
-        jobs.push(json!({"job_name": "files", "static_configs": files, "find_times": true, "pipeline_stages": stages}));
+        let mut job = json!({"job_name": "files", "static_configs": files, "find_times": true, "pipeline_stages": stages});
+        if let Some(encoding) = &options.encoding {
+            job["encoding"] = encoding.as_str().into();
+        }
+        jobs.push(job);
     }
     if paths.iter().any(|path| path == "-") {
         jobs.push(json!({"job_name": "stdin", "stdin": labels, "find_times": true}));

@@ -67,6 +67,8 @@ enum Basis {
     /// `-config.from` names the product, or there is no file.
     CommandLine,
     LastRun,
+    /// The directory has data, but the keys of the file would choose another one.
+    Directory,
     FileName,
     Keys,
 }
@@ -159,7 +161,7 @@ impl Installation {
     /// file.
     pub fn directory_of_other_file(&self) -> Option<&Path> {
         let had_file = self.directory.usage.last_run().is_some_and(|last| last.had_file_of(&self.source));
-        (self.basis == Basis::LastRun && !had_file).then_some(&self.directory.path)
+        (matches!(self.basis, Basis::LastRun | Basis::Directory) && !had_file).then_some(&self.directory.path)
     }
 
     /// Lets `adjust` change the configured limits, now and at each reload. The limits then no longer depend
@@ -197,6 +199,9 @@ impl Installation {
         let reason = match self.basis {
             Basis::CommandLine => return Ok(None),
             Basis::LastRun => format!("the server in {} has run in that way", self.directory.path.display()),
+            Basis::Directory => {
+                format!("{} has data, and no record of how its server has run", self.directory.path.display())
+            }
             Basis::FileName => "of its name".to_owned(),
             Basis::Keys => "of the keys that it had at the start".to_owned(),
         };
@@ -336,7 +341,7 @@ fn choose_product(
         }
         // The keys choose another directory, so the data here was written without this file.
         _ if !has_own_name && *path != source.data_directory(suggested, keys) => {
-            (Product::Trefoil, Basis::LastRun)
+            (Product::Trefoil, Basis::Directory)
         }
         _ => of_file,
     })

@@ -21,8 +21,8 @@ const START_BYTES: usize = 4096;
 /// Earlier modification times are placeholders: archives and images store dates such as 1980-01-01 if the real date is unknown.
 const OLDEST_FILE_NS: i64 = 20 * 365 * DAY_NS;
 /// The reason why [`Content::Unreadable`] is skipped.
-const UNREADABLE: &str =
-    "a binary file, or UTF-16 without a byte order mark, which needs --encoding utf-16le or utf-16be";
+const UNREADABLE: &str = "a binary file, or UTF-16 without a byte order mark; read such a file by itself, with \
+                          --encoding utf-16le or utf-16be";
 
 /// A text in a file: the file itself, or a member of an archive.
 pub struct LogText<'a> {

@@ -9,7 +9,7 @@ use super::client::Client;
 use super::time::parse_duration;
 use crate::args::{ClusterCommand, ClusterStatusOptions, ConfirmLossOptions};
 use crate::terminal::Colors;
-use anyhow::{Result, bail, ensure};
+use anyhow::{Context as _, Result, bail, ensure};
 use api::manual::section_url;
 use serde::Deserialize;
 use std::collections::BTreeSet;
@@ -37,6 +37,13 @@ struct Status {
     findings: Vec<Finding>,
     ingesters: Vec<Ingester>,
     format: Option<api::format_version::FormatInfo>,
+}
+
+impl Status {
+    fn parse(answer: serde_json::Value) -> Result<Self> {
+        serde_json::from_value(answer)
+            .context("cannot read the status; use the program of the server's release")
+    }
 }
 
 #[derive(Deserialize)]
@@ -76,7 +83,7 @@ async fn status(options: ClusterStatusOptions) -> Result<()> {
         let wait_s = if options.wait { WAIT_S.min(left.as_secs()) } else { 0 };
         let answer = client.get_quietly("/cluster/status", &[("wait", wait_s.to_string())]).await;
         let is_last = !options.wait || left.is_zero();
-        match answer.and_then(|answer| Ok(serde_json::from_value::<Status>(answer)?)) {
+        match answer.and_then(Status::parse) {
             Ok(status) if status.only_lost_blocks || is_last => {
                 return print(&status, &client.shown_url(), options.allow_warnings);
             }

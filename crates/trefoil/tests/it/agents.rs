@@ -210,6 +210,18 @@ fn the_agent_warns_of_a_path_without_logs() {
 }
 
 #[test]
+fn the_agent_names_the_flag_that_reads_utf16_without_a_mark() {
+    let folder = tempfile::tempdir().unwrap();
+    let utf16: Vec<u8> = "Größe\r\n".encode_utf16().flat_map(u16::to_le_bytes).collect();
+    std::fs::write(folder.path().join("app.log"), utf16).unwrap();
+    let log = run(trefoil(&["agent", "--dry-run", "app.log"]).current_dir(&folder)).err;
+    assert!(log.contains("--encoding utf-16le") && !log.contains("no log file matches"), "{log}");
+    let with_flag = ["agent", "--dry-run", "--encoding", "utf-16le", "app.log"];
+    let entries = run(trefoil(&with_flag).current_dir(&folder)).out;
+    assert!(entries.contains("Größe"), "{entries}");
+}
+
+#[test]
 fn the_agent_names_the_replacement_of_inspect() {
     let folder = tempfile::tempdir().unwrap();
     std::fs::write(folder.path().join("app.log"), "a\n").unwrap();

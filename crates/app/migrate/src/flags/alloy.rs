@@ -18,7 +18,8 @@ const WITHOUT_EFFECT: &[(&str, bool)] = &[
 ];
 
 /// Flags of the agent whose value may be the next argument, which is then not the path of the configuration.
-const OWN_WITH_VALUE: &[&str] = &["set", "server", "label", "org-id", "token", "data", "allow-program"];
+const OWN_WITH_VALUE: &[&str] =
+    &["set", "server", "label", "org-id", "token", "data", "allow-program", "encoding"];
 
 /// Converts Alloy's arguments, with or without a leading `agent`, into those of `trefoil agent`. Returns `None` for any other arguments.
 pub fn translate(args: &[String]) -> Option<Vec<String>> {

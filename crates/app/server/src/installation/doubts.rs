@@ -43,8 +43,8 @@ impl Installation {
         }
         bail!(
             "{0} has data but no usable record of how its server was run, and as a file of Prometheus the configuration would delete \
-             metrics after 15 days. Start once with `-config.from=prometheus` for that and port 9090, or with `-config.from=trefoil \
-             --data {0}` to keep them forever on port 3100, or choose a period with --storage.tsdb.retention.time",
+             metrics after 15 days. Start once with `-config.from=prometheus` for that and port 9090, or choose a period with \
+             --storage.tsdb.retention.time, where 0 keeps them forever. `-config.from=trefoil --data {0}` keeps them too, on port 3100",
             self.directory.path.display()
         )
     }

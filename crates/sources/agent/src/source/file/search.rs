@@ -24,12 +24,7 @@ impl FileFollower {
                 new_paths.push(path);
             }
         }
-        if let Some((first, others)) = new_paths.split_first() {
-            tracing::warn!(
-                job = %self.job.name, file = %first.display(), other_files = others.len(),
-                "a file is not read, because it is {}", Reason::Unreadable.text()
-            );
-        }
+        self.targets.warn_of_unreadable(&new_paths);
     }
 
     /// Adds logs that are new, and forgets logs whose files are gone. Returns the missing logs that no target names any more.

@@ -41,8 +41,8 @@ impl Reason {
             Self::TooDeep => "more than 8 folders deep; name it in a pattern to read it",
             Self::NoText => "not a text log",
             Self::Unreadable => {
-                "a binary file, or UTF-16 without a byte order mark, which needs `encoding: utf-16le` or \
-                 `utf-16be` in the job"
+                "a binary file, or UTF-16 without a byte order mark; read such a file by itself, with --encoding utf-16le \
+                 or in a job of its own with `encoding: utf-16le` (or utf-16be)"
             }
             Self::Compressed => "compressed; if its lines are missing, send it with `trefoil load`",
             Self::Rotated => "named like a rotated file; it is read when it grows",
@@ -62,6 +62,16 @@ pub enum Verdict {
     /// Text in a folder under a name such as `app.log.1`, which is a rotated file for some loggers and the live one for others.
     Numbered,
     LeftOut(Reason),
+}
+
+impl Verdict {
+    /// Whether the file can be a log that a pattern is meant for. An unreadable one may only lack its encoding.
+    pub fn may_be_log(self) -> bool {
+        match self {
+            Self::LeftOut(reason) => reason == Reason::Unreadable,
+            _ => true,
+        }
+    }
 }
 
 /// Adds all files below a folder.

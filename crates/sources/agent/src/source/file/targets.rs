@@ -261,12 +261,23 @@ impl Targets {
         survey
     }
 
-    /// Like `Self::find`, but also warns about each pattern that matches no file. It is meant for a one-off
+    /// Like `Self::find`, but also warns of unreadable files, and of patterns that match no file. It is meant for a one-off
     /// search.
     pub(crate) fn find_and_warn(&self) -> FoundFiles {
         let survey = self.search(&MissingLogs::new());
         self.warn_of_unmatched(&survey.unmatched);
+        let unreadable = survey.left_out.iter().filter(|(_, reason)| **reason == Reason::Unreadable);
+        self.warn_of_unreadable(&Vec::from_iter(unreadable.map(|(path, _)| path)));
         survey.found
+    }
+
+    pub(super) fn warn_of_unreadable(&self, paths: &[&PathBuf]) {
+        if let Some((first, others)) = paths.split_first() {
+            tracing::warn!(
+                job = %self.config.job_name, file = %first.display(), other_files = others.len(),
+                "a file is not read, because it is {}", Reason::Unreadable.text()
+            );
+        }
     }
 
     pub(super) fn warn_of_unmatched(&self, patterns: &BTreeSet<String>) {
@@ -295,7 +306,7 @@ impl Targets {
             };
             let files = self.files_of(&pattern);
             let own = (!missing.is_empty()).then(|| PathPattern::new(&pattern).select(missing));
-            let is_unmatched = files.iter().all(|(_, verdict)| matches!(verdict, Verdict::LeftOut(_)));
+            let is_unmatched = !files.iter().any(|(_, verdict)| verdict.may_be_log());
             survey.unmatched.extend((expects_files && is_unmatched).then_some(pattern));
             for (path, verdict) in
                 files.into_iter().chain(own.into_iter().flatten().map(|path| (path, Verdict::Log)))

@@ -452,6 +452,7 @@ async fn utf16_without_a_mark_is_read_only_with_the_setting() {
         tokio::time::sleep(Duration::from_millis(5)).await;
     }
     assert!(logs.context.sources.unread()["test"].files[0].reason.contains("`encoding: utf-16le`"));
+    assert!(logs.context.sources.unmatched().is_empty(), "the file exists");
     logs.stop().await;
     assert!(logs.rows_so_far().is_empty());
     let groups = serde_json::json!([{"labels": {"__path__": logs.path("*.log")}}]);
