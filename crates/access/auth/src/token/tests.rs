@@ -131,7 +131,7 @@ async fn changes_of_the_file_are_taken_up() {
 #[test]
 fn files_of_version_2_stay_readable() {
     let text = r#"{"version": 2, "tokens": [
-        {"name": "a", "tenants": ["shop", "till"], "permissions": ["push"], "created": "1970-01-01T00:00:01Z",
+        {"name": "a", "tenants": ["shop", "till"], "permissions": {"push": true}, "created": "1970-01-01T00:00:01Z",
          "expires": "1970-01-01T00:00:09Z", "sha256": "00"}
     ]}"#;
     let token = TokenFile::new("tokens.json".into()).parse(text).unwrap().remove(0);
