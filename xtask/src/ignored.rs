@@ -7,7 +7,7 @@ use crate::test_run::{self, Test};
 pub fn run(args: &[String]) -> Result<(), String> {
     let named: Vec<Need> =
         args.iter().filter(|arg| *arg != "--list").map(|arg| Need::find(arg)).collect::<Result<_, _>>()?;
-    let mut tests = test_run::tests_of(&[])?;
+    let mut tests = test_run::tests_of(&[], &[])?;
     tests.retain(|test| test.need.is_some_and(|need| named.is_empty() || named.contains(&need)));
     tests.iter_mut().for_each(|test| test.is_full = true);
     let (chosen, skipped): (Vec<_>, Vec<_>) = tests

@@ -243,7 +243,7 @@ pub const SUITES: &[Suite] = &[
             SETTINGS,
             CHART,
             &["crates/app/migrate/src/chart", "crates/sources/kubernetes/"],
-            &["docs/guide/", "docs/reference/", "README.md", "LICENSE"],
+            &["docs/guide/", "docs/reference/", "README.md", "CHANGELOG.md", "LICENSE"],
         ],
     },
     Suite {

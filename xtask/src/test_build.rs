@@ -33,9 +33,11 @@ impl Program {
     }
 }
 
-/// Builds the test programs of all packages, and returns them.
-pub fn all_programs() -> Result<Vec<Program>, String> {
-    build(&["--workspace".to_owned()])
+/// Builds the test programs of all packages but the `excluded` ones, and returns them.
+pub fn all_programs(excluded: &[&str]) -> Result<Vec<Program>, String> {
+    let mut options = vec!["--workspace".to_owned()];
+    options.extend(excluded.iter().map(|package| format!("--exclude={package}")));
+    build(&options)
 }
 
 /// Builds the test programs of `packages`, which compiles only them and their imports, and returns them.

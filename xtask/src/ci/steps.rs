@@ -65,7 +65,7 @@ impl Task {
     }
 }
 
-/// The step that runs the README's test command.
+/// The step that runs the README's test command, with the slow tests.
 pub const TESTS: &str = "tests";
 
 /// A suite takes one slot if it mostly waits, and all if it keeps two cores busy.
@@ -218,7 +218,7 @@ pub const STEPS: &[Step] = &[
     },
     Step {
         name: TESTS,
-        command: "cargo x test",
+        command: "cargo x test --slow",
         needs: &["test-programs"],
         timeout_seconds: 40 * MINUTE,
         ..BUSY_SUITE

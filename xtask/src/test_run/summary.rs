@@ -1,6 +1,6 @@
 //! The progress of a run, and its result.
 
-use super::{FULL, Test};
+use super::{FULL, SLOW, Test};
 use crate::needs;
 use std::io::{IsTerminal as _, Write as _, stdout};
 use std::time::{Duration, Instant};
@@ -71,7 +71,13 @@ impl Summary {
     /// Prints the skipped tests and the counts. After a failure, the counts are the end of the error.
     pub fn finish(self) -> Result<(), String> {
         print!("{}", clear_line());
-        if !self.skipped.is_empty() {
+        let slow_count = self.skipped.iter().filter(|test| test.need.is_none()).count();
+        if slow_count > 0 {
+            println!(
+                "Skipped {slow_count} slow tests; {SLOW} runs them, and so does continuous integration."
+            );
+        }
+        if self.skipped.len() > slow_count {
             println!(
                 "Skipped; --include-ignored runs those that need a package, and tests/README.md explains the rest:\n{}",
                 needs::count(self.skipped.iter().filter_map(|test| test.need))

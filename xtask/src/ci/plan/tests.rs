@@ -27,7 +27,7 @@ fn suites_of_rust_tests_join_the_test_command() {
         Plan::named(&Vec::from_iter(names.iter().map(ToString::to_string))).map(|plan| plan.tasks())
     };
     let plain = &tasks(&["tests"]).unwrap()[0];
-    assert_eq!((plain.step.command, plain.args.len()), ("cargo x test", 0));
+    assert_eq!((plain.step.command, plain.args.len()), ("cargo x test --slow", 0));
     let [guides, tests] = &tasks(&["outages", "guides", "host"]).unwrap()[..] else {
         panic!("not two tasks")
     };
