@@ -20,7 +20,6 @@ mod prometheus;
 mod report;
 mod request;
 mod target_report;
-mod working_targets;
 
 pub use grpc::retry_seconds;
 pub use otlp::halves;
@@ -52,7 +51,6 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU32, AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 use tokio::sync::watch;
-use working_targets::WorkingTargets;
 
 /// The timeout doubles after each attempt that times out, up to this limit, so that a busy server can still
 /// answer. A longer configured timeout is used as it is.
@@ -106,7 +104,6 @@ pub struct Client {
     batch_bytes: AtomicUsize,
     /// Whether the server has accepted lines as backfill after it had rejected them in an ordinary push.
     takes_old_lines: AtomicBool,
-    working_targets: WorkingTargets,
     detail_work: DetailWork,
 }
 
@@ -272,7 +269,6 @@ impl Client {
             remote_write: remote_write(config)?,
             channel: (format.transport == Transport::Grpc).then(|| Channel::new(config)),
             location,
-            working_targets: WorkingTargets::open(outbox.directory()),
             outbox,
             metrics: ClientMetrics::new(registry, &host),
             status: Arc::new(Mutex::new(status)),
@@ -351,7 +347,12 @@ impl Client {
         }
     }
 
+    fn note_attempt(&self, is_accepted: bool) {
+        self.outbox.note_attempt(&self.name, self.part == OutboxPart::Lines, is_accepted);
+    }
+
     fn note_sent(&self, request: &Request<'_>) {
+        self.note_attempt(true);
         self.metrics.sent_lines.add(request.lines() as f64);
         let mut status = self.status.lock();
         status.sent_lines += request.lines();
@@ -436,6 +437,7 @@ impl Client {
 
     /// Notes that the server has rejected `refused` rows of a request, and has stored the others.
     fn note_rejection(&self, request: &Request<'_>, refused: u64, status: u16, text: &str) {
+        self.note_attempt(true);
         // `refused` may count spans or samples, but the counters below count only log lines.
         let lines = refused.min(request.lines());
         let reason = format!("status {status}: {}", start_of(text.trim(), REASON_BYTES_MAX));
@@ -492,14 +494,8 @@ impl Client {
     /// Decides whether the server's `answer` is final for `request`, or whether to retry.
     fn meaning(&self, request: &Request<'_>, answer: &Answer) -> Attempt<Outcome> {
         let unwanted = || Attempt::Last(Outcome::Unwanted { status: answer.status, text: answer.text() });
-        // A gateway may answer 404 for an unknown tenant, whose data must not block that of the others.
-        let url = request.target(self.addresses()).as_str();
-        let tenant = request.tenant();
         match answer.verdict() {
             Verdict::Accepted => {
-                if self.part == OutboxPart::Signals {
-                    self.working_targets.insert(url, tenant);
-                }
                 let is_otlp = request.is_otlp(self.addresses().line_protocol);
                 let rejected = self.format.rejected_rows(&answer.body).filter(|_| is_otlp);
                 Attempt::Last(
@@ -511,18 +507,8 @@ impl Client {
             }
             Verdict::Blocked => unwanted(),
             Verdict::Limited if self.config.drop_rate_limited_batches => unwanted(),
-            // A server that takes only logs never accepts metrics or traces, so they are dropped. If the address has worked
-            // before, the answer probably comes from a proxy whose server is down, so the request is retried.
-            Verdict::Unknown if self.part == OutboxPart::Signals => {
-                let Some(file) = self.working_targets.proof(url, tenant) else { return unwanted() };
-                let reason = answer.reason();
-                let file = file.display();
-                self.note_failure(&format!(
-                    "{reason}; if this address is gone for good, remove {file} and restart the agent"
-                ));
-                Attempt::Again(answer.wanted_pause())
-            }
-            // The request is retried, because the operator can correct a wrong token or path while the data waits.
+            // The request is retried, because the operator can correct a wrong token or path while the data waits,
+            // and some proxies answer 404 while their server is down.
             Verdict::Unknown | Verdict::Denied | Verdict::Limited | Verdict::Busy => {
                 self.note_failure(&answer.reason());
                 Attempt::Again(answer.wanted_pause())
@@ -532,6 +518,7 @@ impl Client {
 
     /// Notes why a request has to be sent again.
     fn note_failure(&self, reason: &str) {
+        self.note_attempt(false);
         self.metrics.retries.inc();
         self.note_waiting_bytes();
         if self.status.lock().error.replace(reason.to_owned()).is_none() {

@@ -11,6 +11,7 @@ mod build;
 pub mod detail;
 mod level;
 mod level_words;
+mod outages;
 mod positions;
 pub mod record;
 mod references;
@@ -28,13 +29,14 @@ use base::metrics::Registry;
 use base::{Clock, Error, Result};
 use bytes::Bytes;
 use detail::Detail;
+use outages::Outages;
 use parking_lot::Mutex;
 use positions::SavedPositions;
 use shed::SegmentRanks;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock, Weak};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, oneshot};
 
 /// Names of the outbox's files: the WAL, the read positions of sources, and the confirmed positions of
@@ -76,7 +78,7 @@ pub struct OutboxOptions {
     pub directory: PathBuf,
     /// Maximum size on the disk.
     pub bytes_max: u64,
-    /// Drop lines when it is full. Otherwise sources wait.
+    /// Drop lines when it is full. Otherwise sources wait, unless a failing server blocks a working one.
     pub drops_when_full: bool,
     /// Registry for metrics.
     pub registry: Registry,
@@ -199,6 +201,9 @@ struct State {
     /// Lines and requests that were dropped since the start because the outbox was full.
     dropped_lines: u64,
     dropped_requests: u64,
+    /// Names of the configured clients.
+    clients: Vec<String>,
+    outages: Outages,
 }
 
 impl Outbox {
@@ -327,6 +332,12 @@ impl Outbox {
     /// Sets the servers that get the outbox, as [`Queue::set_servers_with_grace`] does.
     pub fn set_clients(&self, names: &[String]) {
         self.queue.set_servers_with_grace(names);
+        self.state.lock().clients = names.to_vec();
+    }
+
+    /// Notes whether the server of `client` has given a final answer to its latest request.
+    pub fn note_attempt(&self, client: &str, sends_lines: bool, is_accepted: bool) {
+        self.state.lock().outages.note_attempt(client, sends_lines, is_accepted);
     }
 
     /// Sets the protocols that at least one client sends.
@@ -467,8 +478,14 @@ impl Outbox {
         }
     }
 
-    /// Returns when the outbox has room. If it is full, waits for servers to confirm records, or drops data
-    /// if `drops_when_full` is set.
+    fn may_drop(&self) -> bool {
+        let fills_outbox = |client: &str| self.waiting_bytes(client) > self.options.bytes_max / 2;
+        let state = self.state.lock();
+        self.options.drops_when_full
+            || state.outages.block_working_server(&state.clients, fills_outbox, Instant::now())
+    }
+
+    /// Returns when the outbox has room. If it is full, waits for servers to confirm records, or drops data if it may.
     async fn make_room(&self) -> Result<()> {
         let mut confirmed = self.queue.watch_confirmed();
         while self.bytes() > self.options.bytes_max {
@@ -477,7 +494,7 @@ impl Outbox {
             if self.bytes() <= self.options.bytes_max {
                 return Ok(());
             }
-            if !self.options.drops_when_full {
+            if !self.may_drop() {
                 let _ = tokio::time::timeout(RETRY_PAUSE, confirmed.changed()).await;
                 continue;
             }

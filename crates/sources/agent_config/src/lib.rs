@@ -143,9 +143,9 @@ settings! {
         directory: String = String::new(),
         /// Maximum size of the disk buffer. `when_full` applies at this size.
         max_size: ByteSize = ByteSize(2 << 30),
-        /// `drop`: remove the oldest lines of the least important sources and levels, and count them. `wait`: stop reading, which
-        /// loses nothing as long as the files stay.
-        when_full: String = "drop".to_owned(),
+        /// `wait`, the default: stop reading, which loses nothing as long as the files stay. `drop`: remove the oldest lines of
+        /// the least important sources and levels, and count them.
+        when_full: String = "wait".to_owned(),
     }
 }
 

@@ -214,8 +214,10 @@ settings! {
         use_incoming_timestamp: bool = false,
         /// Send the whole message instead of its text.
         use_rfc5424_message: bool = false,
-        /// Maximum length of a message over TCP, 8KB by default. Longer messages are truncated, which the status counts.
-        max_message_length: ByteSize = ByteSize(8192),
+        /// Maximum length of a message over TCP: 64KB by default, and 8KB in files of Promtail and Alloy. Longer messages are truncated, which the status counts.
+        max_message_length: ByteSize = ByteSize(64 << 10),
+        /// Store the fields of the header that no label has as metadata. True by default, but false in files of Promtail and Alloy.
+        keep_header: bool = true,
         /// `raw` keeps everything behind the priority as the line. With `rfc5424` or `rfc3164`, both formats and Cisco's are recognised.
         syslog_format: String = "rfc5424".to_owned(),
         /// With the format `raw`, only a zero byte ends a message, so that it can have several lines.

@@ -19,6 +19,9 @@ const HOST_FILTERS: [(&str, &str); 3] = [
     ("disk_devices_exclude", r"^(ram|loop|fd|(h|s|v|xv)d[a-z]|nvme\d+n\d+p)\d+$"),
 ];
 
+/// The longest message of syslog that Promtail and Alloy take whole.
+const SYSLOG_MESSAGE_BYTES: u64 = 8192;
+
 /// Completes `settings`, which are the translation of a file for `original`.
 pub fn add(original: Collector, settings: &mut Value) {
     for client in sections(settings, "/clients") {
@@ -45,6 +48,11 @@ fn add_of_alloy(settings: &mut Value) {
             HOST_FILTERS.iter().for_each(|(key, filter)| tree::set_default(host, key, (*filter).into()));
         }
     }
+    let syslog_ports = sections(settings, "/scrape_configs").filter_map(|job| job.get_mut("syslog"));
+    for syslog in syslog_ports {
+        tree::set_default(syslog, "keep_header", false.into());
+        tree::set_default(syslog, "max_message_length", SYSLOG_MESSAGE_BYTES.into());
+    }
     // Alloy asks targets for names with underscores in place of dots.
     for job in sections(settings, "/prometheus/scrape_configs") {
         if job["metric_name_escaping_scheme"] != "allow-utf-8" {
@@ -69,6 +77,12 @@ pub fn add_of_promtail(keys: &Value, config: &mut AgentConfig) {
             && tree::at(written, "loki_push_api.server.http_listen_address").is_none()
         {
             push.server.http_listen_address.clear();
+        }
+        if let Some(syslog) = &mut job.syslog {
+            syslog.keep_header = written["syslog"]["keep_header"] == true;
+            if written["syslog"]["max_message_length"].is_null() {
+                syslog.max_message_length.0 = SYSLOG_MESSAGE_BYTES;
+            }
         }
     }
 }
@@ -188,6 +202,28 @@ loki.source.api "a" {
 loki.write "a" { endpoint { url = "http://a/loki/api/v1/push" } }
 "#;
         assert_eq!(listen_addresses(loaded("a.alloy", of_alloy)), ["localhost", "::"]);
+    }
+
+    #[test]
+    fn only_the_agents_own_file_keeps_the_header_and_long_messages_of_syslog() {
+        let of_promtail =
+            "clients: [{url: 'http://a'}]\nscrape_configs: [{syslog: {listen_address: '127.0.0.1:1514'}}]";
+        let own_file = format!("{of_promtail}\ndisk_buffer: {{max_size: 1GB}}");
+        let of_alloy = r#"
+loki.source.syslog "a" {
+    listener { address = "127.0.0.1:1514" }
+    forward_to = [loki.write.a.receiver]
+}
+loki.write "a" { endpoint { url = "http://a/loki/api/v1/push" } }
+"#;
+        for (name, file, expected) in [
+            ("a.yaml", own_file.as_str(), (true, 65_536)),
+            ("a.yaml", of_promtail, (false, 8192)),
+            ("a.alloy", of_alloy, (false, 8192)),
+        ] {
+            let syslog = loaded(name, file).scrape_configs[0].syslog.clone().unwrap();
+            assert_eq!((syslog.keep_header, syslog.max_message_length.0), expected, "{file}");
+        }
     }
 
     #[test]

@@ -54,17 +54,11 @@ impl Client {
         if let Some(below) = self.location.alternative() {
             let at_given = request.target(&self.location.given);
             let at_below = request.target(below);
-            let has_worked =
-                |url: &reqwest::Url| self.working_targets.proof(url.as_str(), request.tenant()).is_some();
-            // A push of log lines can try both addresses itself. Other requests rely on an address that has
-            // worked before, or else on an empty push.
+            // A push of log lines can try both addresses itself. Other requests rely on an empty push.
             if *at_below == below.lines {
                 return self.post_lines_to_either(below, request, body, timeout).await;
-            } else if at_given == at_below || has_worked(at_given) {
-                // There is nothing to find out for this request.
-            } else if has_worked(at_below) {
-                self.decide(true);
-            } else {
+            }
+            if at_given != at_below {
                 self.locate(request.tenant()).await?;
             }
         }

@@ -185,7 +185,7 @@ async fn refused_otlp_logs_are_sent_again_in_halves() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn spans_wait_for_an_address_that_has_accepted_some() {
+async fn spans_wait_while_a_proxy_answers_404() {
     let directory = tempfile::tempdir().unwrap();
     let (outbox, intake, requests) =
         start_part(directory.path(), OutboxPart::Signals, |number, _| match number {
@@ -193,8 +193,8 @@ async fn spans_wait_for_an_address_that_has_accepted_some() {
             _ => (StatusCode::OK, NO_HEADER),
         })
         .await;
-    // The first request is dropped, and the third is repeated.
-    for expected in [1, 2, 4] {
+    // The first two pushes are repeated.
+    for expected in [2, 4, 5] {
         let body = bytes::Bytes::from_static(&[10, 6, 18, 4, 18, 0, 18, 0]);
         let request = crate::outbox::SignalRequest { protocol: Protocol::OtlpTraces, tenant: None, body };
         assert!(intake.store(Delivery::of_requests(vec![request])).await);

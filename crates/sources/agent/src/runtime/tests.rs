@@ -88,7 +88,7 @@ async fn positions_of_promtail_are_taken_over_and_kept_up_to_date() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_agent_ends_although_its_outbox_is_full() {
+async fn a_full_outbox_drops_nothing_and_lets_the_agent_end() {
     let dir = tempfile::tempdir().unwrap();
     let log = dir.path().join("a.log");
     // Text that hardly shrinks, in more records than sources can have on their way.
@@ -96,11 +96,13 @@ async fn an_agent_ends_although_its_outbox_is_full() {
     std::fs::write(&log, (0..1500).map(|_| line()).collect::<String>()).unwrap();
     let config = config(json!({
         "clients": [{"url": "http://127.0.0.1:9"}],
-        "disk_buffer": {"max_size": "1MB", "when_full": "wait"},
+        "disk_buffer": {"max_size": "1MB"},
         "scrape_configs": [{"static_configs": [{"labels": {"__path__": log}}]}],
     }));
     let agent = Agent::start(config, options(dir.path())).await.unwrap();
     wait(&agent, |status| status.outbox_bytes > 1 << 20).await;
+    tokio::time::sleep(Duration::from_millis(500)).await;
+    assert_eq!(agent.outbox.losses(), None, "the file waits");
     tokio::time::timeout(Duration::from_secs(60), agent.stop(Duration::ZERO)).await.unwrap();
 }
 

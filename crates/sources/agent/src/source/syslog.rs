@@ -18,7 +18,7 @@ pub use framing::Framing;
 use logfile::TimeSettings;
 use logfile::time::{is_ahead_of_clock, parse_unix_ns};
 pub use message::{Message, parse};
-use model::BoxFuture;
+use model::{BoxFuture, LabelsRef};
 use network::PortTls;
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -233,7 +233,14 @@ impl Receiver {
         let line = if self.config.use_rfc5424_message { text } else { message.text };
         let ts_ns =
             if self.config.use_incoming_timestamp { self.written_ns(&message, peer, read_ns) } else { None };
-        (!line.is_empty()).then(|| Entry::new(ts_ns.unwrap_or(read_ns), line.to_owned(), &labels))
+        if line.is_empty() {
+            return None;
+        }
+        let mut entry = Entry::new(ts_ns.unwrap_or(read_ns), line.to_owned(), &labels);
+        if self.config.keep_header && !self.config.use_rfc5424_message {
+            entry.metadata = header_metadata(&message, labels.as_ref());
+        }
+        Some(entry)
     }
 
     /// Returns the timestamp of `message`; `None` if it cannot be parsed or lies in the future, as for a
@@ -255,6 +262,21 @@ impl Receiver {
         }
         None
     }
+}
+
+/// The fields of the header that would be lost, because no label has their values.
+fn header_metadata(message: &Message<'_>, labels: LabelsRef<'_>) -> Vec<(String, String)> {
+    let fields = [
+        ("syslog_hostname", message.hostname),
+        ("syslog_app_name", message.app_name),
+        ("syslog_proc_id", message.proc_id),
+        ("syslog_msg_id", message.msg_id),
+        ("syslog_facility", message.facility),
+        ("syslog_severity", message.severity),
+    ];
+    let is_lost = |field: &str| !field.is_empty() && labels.iter().all(|(_, value)| value != field);
+    let lost = fields.into_iter().filter(|(_, field)| is_lost(field));
+    lost.map(|(name, field)| (name.to_owned(), field.to_owned())).collect()
 }
 
 fn facts<'m>(message: &Message<'m>, address: &'m str) -> Vec<(String, &'m str)> {

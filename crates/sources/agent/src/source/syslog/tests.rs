@@ -112,6 +112,14 @@ async fn equal_datagrams_are_kept_among_those_of_other_senders() {
     assert!(rows.contains(&(WRITTEN_NS + SECOND_NS + 40_000, "exact".to_owned())));
 }
 
+#[test]
+fn the_header_is_kept_as_far_as_no_label_has_it() {
+    let labels = model::Labels::from_pairs([("host", "db1"), ("level", "informational")]);
+    let metadata = header_metadata(&parse("<14>1 - db1 cron 7 - - done"), labels.as_ref());
+    let pairs = Vec::from_iter(metadata.iter().map(|(name, value)| format!("{name}={value}")));
+    assert_eq!(pairs, ["syslog_app_name=cron", "syslog_proc_id=7", "syslog_facility=user"]);
+}
+
 #[tokio::test]
 async fn a_stop_reads_the_connections_that_have_arrived() {
     let port = Port::open(json!({}), json!([])).await;
