@@ -7,7 +7,6 @@ use api::context::Context;
 use backup::HostFiles;
 use backup::schedule::{Node, Schedule, ScheduledBackups};
 use bucket::Bucket;
-use cluster::installation::DiskNote;
 use config::Config;
 use model::{BoxFuture, Signal};
 use std::sync::Arc;
@@ -40,10 +39,6 @@ impl Node for BackupNode {
 
     fn host_files(&self) -> Result<HostFiles> {
         self.installation.host_files(&self.config)
-    }
-
-    fn has_belonged_to(&self, id: &str) -> bool {
-        DiskNote::read(self.config.common.path_prefix.as_ref()).is_some_and(|note| note.has(id))
     }
 }
 

@@ -13,6 +13,7 @@ use base::unit::{HOUR_NS, MINUTE_NS, Period, SECOND_NS};
 use base::{Backoff, Clock, Warning};
 use bucket::Bucket;
 use cluster::identity::stored_id;
+use cluster::installation::DiskNote;
 use config::Config;
 use model::BoxFuture;
 use std::num::NonZeroUsize;
@@ -119,8 +120,6 @@ pub trait Node: Send + Sync {
     fn flush(&self) -> BoxFuture<'_, base::Result<()>>;
     /// Reads the host files to back up. This does blocking disk I/O.
     fn host_files(&self) -> Result<HostFiles>;
-    /// Whether this node has been part of the installation `id`, or has replaced it.
-    fn has_belonged_to(&self, id: &str) -> bool;
 }
 
 /// The scheduled backups of one process.
@@ -208,8 +207,7 @@ impl ScheduledBackups {
         storage.set_clock(self.clock.clone());
         let newest = StateSummary::newest_whole(&self.destination).await?;
         self.check_mount(newest.is_some())?;
-        self.check_installation(&storage, newest.as_ref().and_then(|state| state.installation.as_deref()))
-            .await?;
+        check_installation(&storage, &self.destination, newest.as_ref(), &self.config).await?;
         let current = due_ns..=self.clock.now_ns().saturating_add(CLOCK_TOLERANCE_NS);
         if let Some(until_ns) = newest.as_ref().and_then(|state| state.complete_until_ns) {
             self.show_time(until_ns);
@@ -273,20 +271,6 @@ impl ScheduledBackups {
         self.registry.gauge(&COMPLETE_UNTIL, &[]).set(until_ns as f64 / SECOND_NS as f64);
     }
 
-    /// Rejects the backups of the installation `id`, unless it is this one or its predecessor. A test server with a copy of the
-    /// configuration, or a server that has lost its data, would otherwise prune them.
-    async fn check_installation(&self, storage: &Bucket, id: Option<&str>) -> Result<()> {
-        let Some(id) = id.filter(|id| !self.node.has_belonged_to(id)) else { return Ok(()) };
-        if stored_id(storage).await?.as_deref() == Some(id) || replaces(storage, Some(id)).await? {
-            return Ok(());
-        }
-        bail!(
-            "{} has the backups of another installation, which this server does not add to or prune; change \
-             trefoil.backup.destination, or run `trefoil restore --replace` if this server replaces that installation",
-            self.destination
-        )
-    }
-
     async fn remove_old_states(&self) {
         let Some(keep) = self.schedule.keep else { return };
         let pruned = prune(&self.destination, Keep::Complete(keep)).await;
@@ -295,6 +279,37 @@ impl ScheduledBackups {
         }
         self.warn(&NOT_PRUNED, pruned.is_err());
     }
+}
+
+/// Checks that the installation in `storage`, whose settings are `config`, may add to the backup at `destination`.
+///
+/// # Errors
+/// The backup belongs to another installation; errors of both buckets.
+pub async fn check_destination(storage: &Bucket, destination: &Destination, config: &Config) -> Result<()> {
+    let newest = StateSummary::newest_whole(destination).await?;
+    check_installation(storage, destination, newest.as_ref(), config).await
+}
+
+/// Rejects a destination whose `newest` state is neither of this installation nor of its predecessor. A test server with a copy
+/// of the configuration, or a server that has lost its data, would otherwise prune its backups.
+async fn check_installation(
+    storage: &Bucket,
+    destination: &Destination,
+    newest: Option<&StateSummary>,
+    config: &Config,
+) -> Result<()> {
+    let Some(id) = newest.and_then(|state| state.installation.as_deref()) else { return Ok(()) };
+    let note = DiskNote::read(Path::new(&config.common.path_prefix));
+    if note.is_some_and(|note| note.has(id)) || stored_id(storage).await?.as_deref() == Some(id) {
+        return Ok(());
+    }
+    if replaces(storage, Some(id)).await? {
+        return Ok(());
+    }
+    bail!(
+        "{destination} has the backups of another installation, which this server does not add to or prune; choose another \
+         destination, or run `trefoil restore --replace` if this server replaces that installation"
+    )
 }
 
 #[cfg(test)]

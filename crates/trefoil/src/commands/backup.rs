@@ -60,6 +60,7 @@ async fn add_state(
     let config = installation.load()?.config;
     refuse_folder_of_server(destination, &config)?;
     let storage = super::storage::open_existing(&config).await?;
+    backup::schedule::check_destination(&storage, destination, &config).await?;
     let flushed = flush_installation(&storage, &options.connection, &config).await;
     let host_files = host_files(&installation, &config);
     let run = RunOptions {

@@ -130,6 +130,9 @@ async fn only_a_replacement_alerts_and_continues_the_backups() {
     new.start().await;
     wait_for_text("the backups of another installation", async || new.log_tail()).await;
     assert!(status(&new).await.contains("is a restored copy"));
+    let manual = command(&new, &["backup"]).output().unwrap();
+    let refusal = String::from_utf8(manual.stderr).unwrap();
+    assert!(refusal.contains("the backups of another installation"), "{refusal}");
     assert_eq!(states(&new).await, before);
 
     run(&mut command(&new, &["restore", "--replace"]));
