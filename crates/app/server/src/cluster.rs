@@ -19,6 +19,7 @@ mod scrape_peers;
 mod service_graph;
 mod shared_limits;
 mod slos;
+mod standing;
 mod time_peers;
 mod volume;
 
@@ -50,7 +51,7 @@ use cluster::gather::share_block_caches;
 use cluster::gossip::{self, Gossip, MemberMetrics};
 use cluster::handoff::Handoff;
 use cluster::identity::{Identity, SingleServerClaim};
-use cluster::installation::{IdSource, InstallationRecord};
+use cluster::installation::{DiskFacts, InstallationRecord, Standing};
 use cluster::join::{JoinAddresses, local_address};
 use cluster::losses::Losses;
 use cluster::lost_rows::LostRows;
@@ -63,7 +64,6 @@ use config::Config;
 use disk_watch::DiskWatch;
 use limits::TenantLimits;
 use model::{Append, BoxFuture, PerSignal, Signal};
-use record::RecordUpkeep;
 use spanmetrics::SpanMetrics;
 use std::net::{IpAddr, SocketAddr};
 use std::path::{Path, PathBuf};
@@ -115,6 +115,7 @@ pub struct ClusterNode {
     /// `None` for a node of a cluster, whose gossip keeps the id and the presence record.
     claim: Option<Arc<SingleServerClaim>>,
     record: Arc<InstallationRecord>,
+    standing: watch::Sender<Standing>,
     /// Set by [`ClusterNode::open`].
     format: OnceLock<Arc<FormatVersion>>,
     /// Disks that may hold unflushed rows.
@@ -163,12 +164,10 @@ impl ClusterNode {
     ) -> Result<Self> {
         let reads = bucket::formats::NEWEST_VERSION;
         let record = FormatRecord { release, reads, stored: None, wait: Wait::default() };
-        let mut node = Self::find_members(config, bucket, registry, record).await?;
-        let data = Path::new(&config.common.path_prefix);
         let disk = NotedDisk::open(config);
-        let record = node.record.clone();
-        let id = node.id_source();
-        RecordUpkeep { bucket: bucket.clone(), record, disk: disk.clone(), id }.start().await;
+        let mut node = Self::find_members(config, bucket, registry, record, disk.facts(bucket)).await?;
+        let data = Path::new(&config.common.path_prefix);
+        node.keep_record(bucket, &disk).await;
         node.alerting = AlertingSwitch::open(config, bucket, disk).await?;
         let format = FormatVersion::open(bucket, &node.members, data, registry).await?;
         base::task::spawn("bucket_admission", record::admit_when_described(bucket.clone(), format.clone()));
@@ -176,25 +175,17 @@ impl ClusterNode {
         Ok(node)
     }
 
-    fn id_source(&self) -> IdSource {
-        let gossip = self.network.as_ref().map(|network| network.gossip.clone());
-        let claim = self.claim.clone();
-        Arc::new(move || match &gossip {
-            Some(gossip) => gossip.installation_id(),
-            None => claim.as_ref()?.installation_id(),
-        })
-    }
-
     async fn find_members(
         config: &Config,
         bucket: &Bucket,
         registry: &Registry,
         format: FormatRecord,
+        disk: DiskFacts,
     ) -> Result<Self> {
         let roles = Role::of_target(&config.target)?;
         let has_others = !config.memberlist.join_members.is_empty() || config.common.ring.kvstore.is_used();
         if has_others || roles != Role::ALL {
-            return Self::join(config, bucket, registry, roles, format).await;
+            return Self::join(config, bucket, registry, roles, format, disk).await;
         }
         let clock = bucket.clock();
         let address = format!("127.0.0.1:{}", config.server.http_listen_port);
@@ -204,9 +195,8 @@ impl ClusterNode {
         );
         bucket.guard_mount(config);
         let record = InstallationRecord::open(bucket).await;
-        let claim =
-            SingleServerClaim::open(bucket, &members, &config.memberlist.cluster_label, record.clone())
-                .await?;
+        let label = &config.memberlist.cluster_label;
+        let claim = SingleServerClaim::open(bucket, &members, label, disk, record.clone()).await?;
         let node = Self::new(config, bucket, registry, members, record, Arc::new(NoTransport));
         find_lost(&node.disks, &node.members).await;
         watch_other_servers(bucket, &node.members, OtherServers::None);
@@ -237,6 +227,7 @@ impl ClusterNode {
             network: None,
             claim: None,
             record,
+            standing: watch::Sender::new(Standing::Undecided),
             format: OnceLock::new(),
             disks: Arc::new(disks),
             alerting: AlertingSwitch::default(),
@@ -254,6 +245,7 @@ impl ClusterNode {
         registry: &Registry,
         roles: Vec<Role>,
         format: FormatRecord,
+        disk: DiskFacts,
     ) -> Result<Self> {
         let name: Arc<str> = own_name(config).into();
         let copies = config.common.replication_factor;
@@ -268,7 +260,8 @@ impl ClusterNode {
         let join = JoinAddresses::new(&config.memberlist.join_members, &name, bucket)?;
         let join = join.with_key_value_store(kvstore, &name, clock.clone())?;
         let data = Path::new(&config.common.path_prefix);
-        let mut identity = Identity::new(bucket, &config.memberlist.cluster_label).with_home(data);
+        let mut identity =
+            Identity::new(bucket, &config.memberlist.cluster_label).with_home(data).with_disk(disk);
         let security = Security::open(config, bucket, &mut identity).await?;
         let server = Server::bind(&listen_addresses(config), security.clone()).await?;
         let address = own_address(config, &server.addresses(), &join).await?;
@@ -433,7 +426,7 @@ impl ClusterNode {
             })
         };
         match self.claim.clone() {
-            Some(claim) => Division::new(Arc::new(move |_| claim.is_undisputed().then_some(Rank::ALONE))),
+            Some(claim) => Division::new(Arc::new(move |_| claim.may_change_blocks().then_some(Rank::ALONE))),
             None => Division::new(Arc::new(rank_for)),
         }
     }

@@ -1,6 +1,7 @@
 //! Keeps the note in the data directory that lists the installations to which the directory has belonged.
 
-use cluster::installation::DiskNote;
+use bucket::Bucket;
+use cluster::installation::{DiskFacts, DiskNote};
 use config::Config;
 use parking_lot::Mutex;
 use std::path::{Path, PathBuf};
@@ -18,10 +19,20 @@ impl NotedDisk {
     /// Reads the note in the data directory of `config`. Call it before the stores create their write-ahead logs.
     pub fn open(config: &Config) -> Arc<Self> {
         let directory = PathBuf::from(&config.common.path_prefix);
-        let ids = DiskNote::read(&directory).unwrap_or_default().ids;
-        let note = Mutex::new(DiskNote { ids, is_new: true });
         let is_new = !has_write_ahead_log(&config.wal_directory());
+        let DiskNote { ids, owned, .. } = DiskNote::read(&directory).unwrap_or_default();
+        let is_used_without_note = !is_new && ids.is_empty();
+        let owned = owned.or_else(|| (!is_used_without_note).then(|| ids.clone()));
+        let note = Mutex::new(DiskNote { ids, is_new: true, owned });
         Arc::new(Self { directory, note, is_new })
+    }
+
+    /// Returns the facts about this disk that decide the start on `bucket`.
+    pub fn facts(&self, bucket: &Bucket) -> DiskFacts {
+        // Only a bucket that is part of the data directory has no local copy there.
+        let has_bucket_apart = bucket.local_copy().is_some();
+        let owned = self.note.lock().owned.clone().filter(|_| has_bucket_apart);
+        DiskFacts { is_new: self.is_new, owned }
     }
 
     /// Whether a server on this disk has been part of the installation `id`, or has replaced it.

@@ -151,6 +151,15 @@ pub async fn confirm_time(_: Administrator, State(context): State<Context>, para
 
 /// `POST /cluster/confirm-loss`
 pub async fn confirm_loss(_: Administrator, State(context): State<Context>, params: Params) -> HttpResult {
+    if params.get("retention") == "true" {
+        if !params.get("node").is_empty() || !params.get("all").is_empty() {
+            return Err(HttpError::bad_request(
+                "retention=true needs a call of its own, without node and all",
+            ));
+        }
+        context.cluster().confirm_takeover().await?;
+        return Ok(StatusCode::NO_CONTENT.into_response());
+    }
     let node = match (params.get("node"), params.get("all")) {
         ("", "true") => None,
         ("", _) => {

@@ -113,6 +113,14 @@ pub trait Cluster: Send + Sync {
         Box::pin(std::future::ready(Ok(false)))
     }
 
+    /// Lets all running nodes delete by their own retention, also those with new disks.
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Unavailable`] when the bucket does not answer.
+    fn confirm_takeover(&self) -> BoxFuture<'_, base::Result<()>> {
+        Box::pin(std::future::ready(Ok(())))
+    }
+
     /// Confirms to all nodes that the current time is `time_ns`, in Unix nanoseconds. Nodes whose clocks agree then use them to delete data
     /// by age.
     fn confirm_time(&self, time_ns: i64) -> BoxFuture<'_, Vec<TimeConfirmation>> {

@@ -8,6 +8,7 @@
 //! the id on its disk, so that it can join without the bucket, and put back an id that the bucket has lost. The formats are
 //! described in `docs/internals/format/cluster.md`.
 
+mod facts;
 mod home;
 mod place;
 pub mod presence;
@@ -17,6 +18,8 @@ mod single_server;
 pub use secret::StoredSecret;
 pub use single_server::SingleServerClaim;
 
+use crate::installation::start::decide;
+use crate::installation::{DiskFacts, Refusal, Start};
 use base::{Error, ErrorKind, Result};
 use bucket::{Bucket, RepairKind};
 use home::Home;
@@ -64,9 +67,16 @@ pub struct Identity {
     /// Whether the bucket had the id when it was read last.
     #[serde(skip)]
     is_stored: bool,
-    /// Whether the bucket has no id yet, because a backup of this node's cluster was restored into it.
+    /// The decision when the bucket was read last.
     #[serde(skip)]
-    is_restored: bool,
+    decision: Option<Start>,
+    /// The decision with which [`Identity::complete`] has first succeeded.
+    #[serde(skip)]
+    start: Option<Start>,
+    #[serde(skip)]
+    is_single_server: bool,
+    #[serde(skip)]
+    disk: DiskFacts,
     /// Whether [`Identity::complete`] has succeeded.
     #[serde(skip)]
     is_complete: bool,
@@ -103,6 +113,11 @@ impl Identity {
         Self { id: home.id_at(&self.place).map(str::to_owned), home: Some(home), ..self }
     }
 
+    /// Sets the state of the data directory, which decides the standing.
+    pub fn with_disk(self, disk: DiskFacts) -> Self {
+        Self { disk, ..self }
+    }
+
     /// Sets the names of the keys with which this node connects to others.
     pub fn with_keys(self, keys: Vec<String>) -> Self {
         Self { keys, ..self }
@@ -116,6 +131,11 @@ impl Identity {
     /// The id, if the bucket has confirmed it.
     pub fn confirmed_id(&self) -> Option<String> {
         self.id.clone().filter(|_| self.is_complete)
+    }
+
+    /// The way in which this process has started, if the bucket has confirmed the id.
+    pub fn start(&self) -> Option<Start> {
+        self.start
     }
 
     /// Whether the disk, the bucket or a member has reported the id.
@@ -145,7 +165,7 @@ impl Identity {
         }
     }
 
-    /// Reads the id in the bucket, if there is one.
+    /// Reads the id in the bucket, if there is one, and decides the start.
     ///
     /// # Errors
     /// [`ErrorKind::Conflict`] when the bucket belongs to another cluster; [`ErrorKind::Unavailable`] when it does not
@@ -153,24 +173,18 @@ impl Identity {
     pub fn read(mut self, bucket: &Bucket) -> BoxFuture<'_, Result<Self>> {
         Box::pin(async move {
             let object = bucket.unless_away(Box::pin(IdObject::read(bucket))).await?;
+            let facts = self.gather(bucket, object.as_ref()).await?;
+            let decision = decide(&facts);
+            match decision {
+                Start::Join(_) => self.id = facts.stored_id,
+                Start::FollowRestore(_) => self.id = facts.home_id,
+                // A member may still report the id, so this refusal waits until something is to be written.
+                Start::Refuse(Refusal::Elsewhere) => {}
+                Start::Refuse(refusal) => return Err(self.refuse(refusal, object.as_ref())),
+                Start::PutBack(_) | Start::First | Start::Adopt => {}
+            }
             self.is_stored = object.is_some();
-            if let Some(object) = object {
-                return self.with(object);
-            }
-            if let Some(id) = self.home.as_ref().and_then(Home::id)
-                && is_restored_from(bucket, id).await?
-            {
-                return Ok(Self { id: Some(id.to_owned()), is_restored: true, ..self });
-            }
-            // An empty bucket under the noted name need not be this cluster's bucket: its volume may not be mounted, or its
-            // prefix may differ, which the notes of earlier releases do not record.
-            if let Some(home) = self.home.as_ref().filter(|home| home.id_at(&self.place).is_some())
-                && !self.is_complete
-                && (bucket.local_directory().is_some() || !home.knows_prefix())
-                && bucket.unless_away(bucket.folders()).await?.is_empty()
-            {
-                home.check(None, &self.place)?;
-            }
+            self.decision = Some(decision);
             Ok(self)
         })
     }
@@ -192,53 +206,34 @@ impl Identity {
             if let Some(secret) = &identity.secret {
                 secret.put_back(bucket).await?;
             }
-            identity.is_complete |= identity.is_stored;
+            if identity.is_stored && !identity.is_complete {
+                identity.is_complete = true;
+                identity.start = identity.decision;
+            }
             Ok(identity)
         })
     }
 
     async fn store(mut self, bucket: &Bucket) -> Result<Self> {
-        self.check_home(self.id.as_deref())?;
+        self.check_may_write()?;
         let id = self.id.clone().unwrap_or_else(|| format!("{:032x}", rand::random::<u128>()));
         let object = IdObject { format: FORMAT.to_owned(), version: 1, id, label: self.label.clone() };
         if !bucket.unless_away(bucket.create(OBJECT, object.encode()?.into())).await? {
             return self.read(bucket).await;
         }
-        match self.id {
-            Some(_) if self.is_restored => {}
-            Some(_) => bucket.note_repair(RepairKind::Cluster, OBJECT),
-            None => self.is_new = true,
+        self.is_new |= self.id.is_none();
+        if matches!(self.decision, Some(Start::PutBack(_))) {
+            bucket.note_repair(RepairKind::Cluster, OBJECT);
         }
         Ok(Self { id: Some(object.id), is_stored: true, ..self })
     }
 
-    /// Adopts the id in `object`. Fails if its label or id conflicts with what this node already knows.
-    fn with(mut self, object: IdObject) -> Result<Self> {
-        let place = &self.place;
-        if differ(&self.label, &object.label) {
-            return Err(Error::new(
-                ErrorKind::Conflict,
-                format!(
-                    "{place} belongs to the cluster {:?}, but memberlist.cluster_label is {:?}; give each cluster its own bucket or \
-                     its own common.storage.object_store.storage_prefix",
-                    object.label, self.label
-                ),
-            ));
+    /// Fails if the last read has found that the bucket is not this node's.
+    fn check_may_write(&self) -> Result<()> {
+        match self.decision {
+            Some(Start::Refuse(refusal)) => Err(self.refuse(refusal, None)),
+            _ => Ok(()),
         }
-        self.check_home(Some(&object.id))?;
-        if self.id.as_ref().is_some_and(|id| *id != object.id) {
-            let text = format!(
-                "{place} has the id of another cluster than the one that this node has joined; nodes of a cluster need the same \
-                 common.storage; {RESET}"
-            );
-            return Err(Error::new(ErrorKind::Conflict, text));
-        }
-        self.id = Some(object.id);
-        Ok(self)
-    }
-
-    fn check_home(&self, id: Option<&str>) -> Result<()> {
-        self.home.iter().try_for_each(|home| home.check(id, &self.place))
     }
 
     /// Adopts the id of the member `other` if this node has none and both use the same bucket: `other` has
@@ -375,14 +370,6 @@ pub fn stored_id(bucket: &Bucket) -> BoxFuture<'_, Result<Option<String>>> {
             read => Ok(read?.map(|object| object.id)),
         }
     })
-}
-
-/// Whether a backup of the installation `id` was restored into `bucket`.
-async fn is_restored_from(bucket: &Bucket, id: &str) -> Result<bool> {
-    match bucket.unless_away(bucket.get(RESTORED_COPY)).await {
-        Err(error) if error.kind() == ErrorKind::Missing => Ok(false),
-        origin => Ok(origin? == id),
-    }
 }
 
 /// Whether both labels are given and not the same.

@@ -8,10 +8,12 @@
 mod description;
 mod disk_note;
 mod revisions;
+pub(crate) mod start;
 
 pub use description::{Description, ExpectedMember, Roster};
 pub use disk_note::DiskNote;
 pub use revisions::{Revision, decode_untrusted};
+pub use start::{DiskFacts, Refusal, Standing, Start};
 
 use base::{Error, Result};
 use bucket::{Bucket, RepairKind};

@@ -40,11 +40,14 @@ pub struct ClusterStatusOptions {
 #[derive(Debug, ClapArgs)]
 pub struct ConfirmLossOptions {
     /// Name of the ingester
-    #[arg(required_unless_present = "all")]
+    #[arg(required_unless_present_any = ["all", "retention"])]
     pub node: Option<String>,
     /// Accept the data loss of all ingesters, and the loss of blocks that are missing from the bucket
     #[arg(long, conflicts_with = "node")]
     pub all: bool,
+    /// Let servers with new disks delete by their own retention, although the bucket stores a longer one
+    #[arg(long, conflicts_with_all = ["node", "all"])]
+    pub retention: bool,
     #[command(flatten)]
     pub connection: ConnectionOptions,
 }

@@ -137,9 +137,14 @@ async fn confirm_loss(options: ConfirmLossOptions) -> Result<()> {
             bail!("{node:?} is no name of a node; `trefoil cluster status` lists them");
         }
         Some(node) => format!("/cluster/confirm-loss?node={node}"),
+        None if options.retention => "/cluster/confirm-loss?retention=true".to_owned(),
         None => "/cluster/confirm-loss?all=true".to_owned(),
     };
     match client.push(&path, Vec::new(), false).await? {
+        (200..=299, _) if options.retention => {
+            println!("confirmed; the running servers delete by their own retention from now on");
+            Ok(())
+        }
         (200..=299, _) => {
             println!("confirmed the loss; queries will stop warning about the lost data");
             Ok(())

@@ -1,8 +1,11 @@
 //! A bucket belongs to one installation. The tests of `cluster::identity` have the starts that cannot know it at once.
 
-use crate::harness::{Server, free_ports, wait_for};
+use crate::harness::{Server, free_ports, now_ns, run_on, wait_for, wait_for_value};
+use base::unit::DAY_NS;
+use serde_json::json;
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 const QUESTION: &str = "still uses this bucket";
 
@@ -89,4 +92,41 @@ async fn a_successor_does_not_wait_and_is_the_same_installation() {
     let record =
         fs::read_to_string(files(&bucket.path().join("cluster/installation")).last().unwrap()).unwrap();
     assert!(record.contains(r#""is_new":true"#), "{record}");
+}
+
+async fn old_line_count(server: &Server) -> usize {
+    let path = "/loki/api/v1/query_range?query=%7Bapp%3D%22shop%22%7D&since=20d";
+    let answer = wait_for("an answer", async || server.get_as("fake", path).await).await;
+    answer["data"]["result"][0]["values"].as_array().map_or(0, Vec::len)
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_new_disk_deletes_by_its_own_retention_only_after_a_confirmation() {
+    let bucket = tempfile::tempdir().unwrap();
+    let mut production = single_server("production", bucket.path());
+    production.change_config(|config| config["limits_config"]["reject_old_samples"] = json!(false));
+    production.start().await;
+    let time = (now_ns() - 5 * DAY_NS).to_string();
+    production.push(&json!({"streams": [{"stream": {"app": "shop"}, "values": [[time, "old"]]}]})).await;
+    production.flush().await;
+    production.terminate().await;
+
+    let mut staging = single_server("staging", bucket.path());
+    staging.change_config(|config| {
+        config["compactor"] = json!({"retention_enabled": true, "compaction_interval": "1s"});
+        config["limits_config"]["retention_period"] = json!("1d");
+    });
+    // At the second start, the disk is no longer empty.
+    for _ in 0..2 {
+        staging.start().await;
+        tokio::time::sleep(Duration::from_secs(2)).await;
+        staging.terminate().await;
+    }
+    production.start().await;
+    assert_eq!(old_line_count(&production).await, 1);
+    production.terminate().await;
+
+    staging.start().await;
+    run_on(&staging, &["cluster", "confirm-loss", "--retention"]);
+    wait_for_value("the number of old lines", 0, async || old_line_count(&staging).await).await;
 }

@@ -26,7 +26,7 @@ use cluster::format_version::FormatVersion;
 use cluster::gossip::{Gossip, Notices};
 use cluster::handoff::Handoff;
 use cluster::identity::presence::Presence;
-use cluster::installation::ExpectedMember;
+use cluster::installation::{ExpectedMember, InstallationRecord};
 use cluster::lost_rows::LostRows;
 use cluster::member::{Member, Role, State};
 use cluster::membership::MemberStatus;
@@ -42,6 +42,7 @@ pub struct HttpCluster {
     bucket: Bucket,
     format: Option<Arc<FormatVersion>>,
     members: Members,
+    record: Arc<InstallationRecord>,
     expected: Arc<ExpectedMembers>,
     retention: Arc<AgreedRetention>,
     sources: Arc<Sources>,
@@ -91,6 +92,7 @@ impl HttpCluster {
             bucket: node.disks.bucket().clone(),
             format: node.format.get().cloned(),
             members: node.members.clone(),
+            record: node.record().clone(),
             expected: node.expected.clone(),
             retention: node.retention.clone(),
             own_roles: node.members.own().configured_roles(),
@@ -356,6 +358,10 @@ impl Cluster for HttpCluster {
 
     fn confirm_time(&self, time_ns: i64) -> BoxFuture<'_, Vec<api::cluster::TimeConfirmation>> {
         Box::pin(self.time.confirm(time_ns))
+    }
+
+    fn confirm_takeover(&self) -> BoxFuture<'_, base::Result<()>> {
+        Box::pin(super::standing::confirm(&self.record, &self.members))
     }
 
     fn confirm_loss(&self, name: Option<String>) -> BoxFuture<'_, base::Result<bool>> {

@@ -1,13 +1,16 @@
 //! Maintains the installation's record in the bucket and the note about it on the local disk, both for a
 //! single server and for a cluster node.
 
+use super::ClusterNode;
+use super::standing::{StandingUpkeep, StartSource};
 use crate::noted_disk::NotedDisk;
 use base::Result;
 use bucket::Bucket;
 use cluster::format_version::FormatVersion;
-use cluster::installation::{Description, IdSource, InstallationRecord};
+use cluster::installation::{Description, IdSource, InstallationRecord, Standing, Start};
 use std::sync::Arc;
 use std::time::Duration;
+use tokio::sync::watch;
 
 /// Time between two checks of a stored record. A check restores the record if a bucket lifecycle rule has
 /// deleted it.
@@ -28,17 +31,72 @@ pub async fn admit_when_described(bucket: Bucket, format: Arc<FormatVersion>) {
     }
 }
 
+impl ClusterNode {
+    /// The record of the installation.
+    pub fn record(&self) -> &Arc<InstallationRecord> {
+        &self.record
+    }
+
+    /// Whether this process has created the installation, on a new disk and an unused bucket.
+    pub fn is_first_start(&self) -> bool {
+        let start = self.start_source();
+        start() == Some(Start::First)
+    }
+
+    /// Follows whether this process may delete by its own retention.
+    pub fn watch_standing(&self) -> watch::Receiver<Standing> {
+        self.standing.subscribe()
+    }
+
+    /// Stores the record and publishes the standing if the bucket responds, and starts the tasks that maintain both.
+    pub(super) async fn keep_record(&self, bucket: &Bucket, disk: &Arc<NotedDisk>) {
+        let id = self.id_source();
+        let record = self.record.clone();
+        RecordUpkeep { bucket: bucket.clone(), record, disk: disk.clone(), id: id.clone() }.start().await;
+        let standing = StandingUpkeep {
+            id,
+            start: self.start_source(),
+            record: self.record.clone(),
+            members: self.members.clone(),
+            claim: self.claim.clone(),
+            disk: disk.clone(),
+            standing: self.standing.clone(),
+        };
+        standing.spawn();
+    }
+
+    fn id_source(&self) -> IdSource {
+        let gossip = self.network.as_ref().map(|network| network.gossip.clone());
+        let claim = self.claim.clone();
+        Arc::new(move || match &gossip {
+            Some(gossip) => gossip.installation_id(),
+            None => claim.as_ref()?.installation_id(),
+        })
+    }
+
+    fn start_source(&self) -> StartSource {
+        let gossip = self.network.as_ref().map(|network| network.gossip.clone());
+        let claim = self.claim.clone();
+        Arc::new(move || match &gossip {
+            Some(gossip) => gossip.decided_start(),
+            None => claim.as_ref()?.start(),
+        })
+    }
+}
+
 #[derive(Clone)]
-pub struct RecordUpkeep {
-    pub bucket: Bucket,
-    pub record: Arc<InstallationRecord>,
-    pub disk: Arc<NotedDisk>,
-    pub id: IdSource,
+struct RecordUpkeep {
+    bucket: Bucket,
+    record: Arc<InstallationRecord>,
+    disk: Arc<NotedDisk>,
+    id: IdSource,
 }
 
 impl RecordUpkeep {
     /// Stores the record if the bucket responds, and starts a task that maintains it.
-    pub async fn start(self) {
+    async fn start(self) {
+        // The note must precede the write-ahead logs, or the next start would take a new disk for a used one that owns any bucket.
+        self.disk.change(|_| {});
         self.record.require_id(self.id.clone());
         if let Some(verdict) = &self.record.current().description.store_check {
             self.bucket.adopt_passed_check(verdict);

@@ -78,7 +78,7 @@ fn ring_endpoints() -> Table {
         .route("/cluster/history", get(cluster_status::history))
         .route(
             "/cluster/confirm-loss",
-            post(cluster_status::confirm_loss, ADMINISTERS).parameters(&["node", "all"]),
+            post(cluster_status::confirm_loss, ADMINISTERS).parameters(&["node", "all", "retention"]),
         )
         .route("/cluster/confirm-time", post(cluster_status::confirm_time, ADMINISTERS))
 }

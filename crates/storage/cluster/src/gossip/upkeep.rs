@@ -4,6 +4,7 @@
 //! not grow with the cluster. Two keepers at a time do no harm.
 
 use super::Gossip;
+use crate::installation::Start;
 use crate::member::{Role, State};
 use base::{Error, ErrorKind, Result};
 use std::collections::BTreeSet;
@@ -41,6 +42,11 @@ impl Gossip {
     /// The id of the cluster, once the bucket has confirmed it.
     pub fn installation_id(&self) -> Option<String> {
         self.identity.lock().confirmed_id()
+    }
+
+    /// The way in which this node has started, once the bucket has confirmed the id.
+    pub fn decided_start(&self) -> Option<Start> {
+        self.identity.lock().start()
     }
 
     /// Whether the disk, the bucket or a member has reported an id, which shows that the installation has reached its bucket before.

@@ -3,7 +3,6 @@
 
 use super::place::Place;
 use super::{MOVE, RESET, StoredSecret};
-use base::{Error, ErrorKind, Result};
 use serde::{Deserialize, Serialize};
 use std::fs::File;
 use std::io::{self, Write as _};
@@ -77,23 +76,19 @@ impl Home {
         self.note.as_ref().filter(|note| note.place.may_be(place))
     }
 
-    /// Checks that the bucket at `place`, whose id is `id`, belongs to the cluster.
-    ///
-    /// # Errors
-    /// [`ErrorKind::Conflict`] with instructions for the operator.
-    pub fn check(&self, id: Option<&str>, place: &Place) -> Result<()> {
-        let Some(note) = self.note.as_ref().filter(|note| id != Some(&note.id)) else { return Ok(()) };
-        let cause = match (note.place.may_be(place), id) {
-            (true, Some(_)) => format!("{place}, which has the id of another cluster now; {RESET}"),
-            (true, None) => format!("{place}, which is empty now; check its volume and its prefix"),
+    /// Tells the operator that the bucket at `place` is not that of the noted cluster. `has_id` is true if it has an id.
+    pub fn mismatch(&self, place: &Place, has_id: bool) -> Option<String> {
+        let note = self.note.as_ref()?;
+        let cause = match (note.place.may_be(place), has_id) {
+            (true, true) => format!("{place}, which has the id of another cluster now; {RESET}"),
+            (true, false) => format!("{place}, which is empty now; check its volume and its prefix"),
             (false, _) => format!("{}, but common.storage is {place}, which does not have them", note.place),
         };
-        let text = format!(
+        Some(format!(
             "this node belongs to a cluster with blocks in {cause}; {MOVE}; to begin without these blocks, or with \
              a backup of an earlier release, delete {}",
             self.path.display()
-        );
-        Err(Error::new(ErrorKind::Conflict, text))
+        ))
     }
 
     /// Notes the cluster with this `id` and `secret`, whose bucket is at `place`.

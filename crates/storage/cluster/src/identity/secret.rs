@@ -120,7 +120,7 @@ impl Identity {
             }
             // A bucket that this node rejects must not learn the secret, and must stay empty for a move or a restore.
             let identity = self.clone().read(bucket).await?;
-            identity.check_home(identity.id.as_deref())?;
+            identity.check_may_write()?;
             let own = self.noted_secret().unwrap_or_else(|| StoredSecret {
                 secret: SecretKind::ClusterSecret.secret(&rand::random()),
                 is_added: identity.is_stored,

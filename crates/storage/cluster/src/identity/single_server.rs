@@ -7,7 +7,7 @@
 
 use super::Identity;
 use super::presence::{Presence, Record};
-use crate::installation::InstallationRecord;
+use crate::installation::{DiskFacts, InstallationRecord, Start};
 use crate::members::Members;
 use base::{Error, ErrorKind, Result};
 use bucket::Bucket;
@@ -33,6 +33,7 @@ pub struct SingleServerClaim {
     presence: Arc<Presence>,
     members: Members,
     label: String,
+    disk: DiskFacts,
     record: Arc<InstallationRecord>,
     state: Mutex<State>,
 }
@@ -45,6 +46,8 @@ struct State {
     probation_end: Option<Instant>,
     /// The id, with the time at which the bucket last had it.
     id: Option<(String, Instant)>,
+    /// Set with the first id.
+    start: Option<Start>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -66,6 +69,7 @@ impl SingleServerClaim {
         bucket: &'a Bucket,
         members: &'a Members,
         label: &'a str,
+        disk: DiskFacts,
         record: Arc<InstallationRecord>,
     ) -> BoxFuture<'a, Result<Arc<Self>>> {
         Box::pin(async move {
@@ -74,6 +78,7 @@ impl SingleServerClaim {
                 presence,
                 members: members.clone(),
                 label: label.to_owned(),
+                disk,
                 record,
                 state: Mutex::default(),
             };
@@ -99,8 +104,22 @@ impl SingleServerClaim {
         self.state.lock().id.as_ref().map(|(id, _)| id.clone())
     }
 
-    /// Whether this server knows that it is the only one on the bucket. Until then it must not delete or
-    /// rewrite blocks, which may belong to another server.
+    /// The way in which this server has started, once the bucket has confirmed the id.
+    pub fn start(&self) -> Option<Start> {
+        self.state.lock().start
+    }
+
+    /// Whether this server may delete and rewrite blocks. The catalogue orders its changes with those of a server that it
+    /// has not found yet, unless the store needs a single writer.
+    pub fn may_change_blocks(&self) -> bool {
+        if self.presence.bucket().is_single_writer() {
+            return self.is_undisputed();
+        }
+        let is_admitted = self.state.lock().admission.is_some();
+        is_admitted && self.presence.conflict().is_none()
+    }
+
+    /// Whether this server knows that it is the only one on the bucket.
     pub fn is_undisputed(&self) -> bool {
         let is_settled = {
             let state = self.state.lock();
@@ -188,23 +207,24 @@ impl SingleServerClaim {
         self.presence.refusal(other, reason)
     }
 
-    /// Reads the id, creates the first one, or restores the id from the installation's record. Unlike a node,
-    /// a single server takes any id that it finds, because no other process has to agree with it.
+    /// Reads the id, creates the first one, or restores the id from the installation's record.
     async fn keep_id(&self) {
         let bucket = self.presence.bucket();
-        let completing = async {
-            // No label is passed, because the label of a stopped cluster must not keep a single server from
-            // starting.
-            let mut identity = Identity::new(bucket, "").read(bucket).await?;
-            if !identity.is_stored {
-                identity.id = Some(self.record.current().description.id.clone()).filter(|id| !id.is_empty());
-                identity.label.clone_from(&self.label);
-                identity = identity.store(bucket).await?;
-            }
-            Ok::<_, Error>(identity.id)
+        let recorded_id = self.record.current().description.id.clone();
+        let is_complete = self.state.lock().start.is_some();
+        let identity = Identity {
+            id: Some(recorded_id).filter(|id| !id.is_empty()),
+            is_single_server: true,
+            is_complete,
+            disk: self.disk.clone(),
+            ..Identity::new(bucket, &self.label)
         };
-        match completing.await {
-            Ok(id) => self.state.lock().id = id.map(|id| (id, Instant::now())),
+        match identity.complete(bucket).await {
+            Ok(identity) => {
+                let mut state = self.state.lock();
+                state.id = identity.confirmed_id().map(|id| (id, Instant::now()));
+                state.start = state.start.or(identity.start);
+            }
             Err(error) if error.kind() == ErrorKind::Unavailable => {
                 tracing::debug!(%error, "cannot store the id yet")
             }

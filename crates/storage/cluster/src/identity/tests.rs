@@ -1,4 +1,5 @@
 use super::*;
+use crate::installation::Standing;
 
 async fn identity(bucket: &Bucket, label: &str) -> Result<Identity> {
     Identity::new(bucket, label).complete(bucket).await
@@ -116,4 +117,23 @@ fn messages_of_earlier_programs_are_understood() {
     let text = r#"{"label":"eu","id":"00ff","bucket":"s3 bucket logs"}"#;
     let identity: Identity = serde_json::from_str(text).unwrap();
     assert_eq!(serde_json::to_string(&identity).unwrap(), text);
+}
+
+#[tokio::test]
+async fn a_new_disk_is_a_guest_once_the_bucket_has_blocks() {
+    let bucket = Bucket::memory();
+    let start = async || {
+        let disk = DiskFacts { is_new: true, owned: Some(Vec::new()) };
+        Identity::new(&bucket, "").with_disk(disk).complete(&bucket).await.unwrap()
+    };
+    let first = start().await;
+    assert_eq!(first.start(), Some(Start::First));
+    assert_eq!(start().await.start(), Some(Start::Join(Standing::Owner)));
+    bucket.put("catalogue/1", "entry".into()).await.unwrap();
+    assert_eq!(start().await.start(), Some(Start::Join(Standing::Guest)));
+    assert_eq!(
+        first.complete(&bucket).await.unwrap().start(),
+        Some(Start::First),
+        "a later check changes nothing"
+    );
 }

@@ -24,6 +24,12 @@ pub struct Description {
     /// format.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub retention: BTreeMap<Arc<str>, Arc<serde_json::Value>>,
+    /// The retention that the installation stores. The server defines its format.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub stored_retention: Option<serde_json::Value>,
+    /// Ids of the disks that were running when an operator last confirmed them as owners.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub confirmed_disks: Vec<Arc<str>>,
     #[serde(flatten)]
     unknown: UnknownFields,
 }

@@ -20,6 +20,9 @@ pub struct DiskNote {
     pub ids: Vec<String>,
     /// Written as `true`, and never read. The previous release copies it into [`super::Description::is_new`].
     pub is_new: bool,
+    /// Ids of the installations in which this disk may delete by its own retention. `None` stands for all of `ids`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub owned: Option<Vec<String>>,
 }
 
 impl DiskNote {
@@ -48,9 +51,18 @@ impl DiskNote {
 
     /// Adds `id` unless it is known.
     pub fn add(&mut self, id: &str) {
-        if !self.has(id) {
-            self.ids.push(id.to_owned());
-            self.ids.drain(..self.ids.len().saturating_sub(IDS_MAX));
-        }
+        add_to(&mut self.ids, id);
+    }
+
+    /// Notes that this disk owns the installation `id`.
+    pub fn own(&mut self, id: &str) {
+        add_to(self.owned.get_or_insert_default(), id);
+    }
+}
+
+fn add_to(ids: &mut Vec<String>, id: &str) {
+    if !ids.iter().any(|known| known == id) {
+        ids.push(id.to_owned());
+        ids.drain(..ids.len().saturating_sub(IDS_MAX));
     }
 }

@@ -89,7 +89,7 @@ async fn a_damaged_revision_is_passed_over() {
 #[test]
 fn the_golden_note_stays_readable() {
     let note = DiskNote::decode(include_bytes!("installation-note-1.txt")).unwrap();
-    assert_eq!(note, DiskNote { ids: vec!["00ff".to_owned()], is_new: true });
+    assert_eq!(note, DiskNote { ids: vec!["00ff".to_owned()], is_new: true, owned: None });
 }
 
 #[tokio::test]

@@ -4,7 +4,7 @@
 use super::*;
 use crate::format_record::{FormatRecord, Wait};
 use crate::identity::SingleServerClaim;
-use crate::installation::InstallationRecord;
+use crate::installation::{DiskFacts, InstallationRecord};
 use crate::memory_network::{Fault, MemoryNetwork};
 use bucket::Connection;
 use config::cluster::{ConsulConfig, KvStoreConfig};
@@ -114,7 +114,8 @@ impl World {
     async fn single_server(&self) -> Result<Arc<SingleServerClaim>> {
         let members = Members::new(Member::new("single", "", Vec::new()), Clock::System);
         let bucket = self.bucket.reconnect();
-        SingleServerClaim::open(&bucket, &members, "", InstallationRecord::open(&bucket).await).await
+        let record = InstallationRecord::open(&bucket).await;
+        SingleServerClaim::open(&bucket, &members, "", DiskFacts::default(), record).await
     }
 
     async fn id(&self) -> Bytes {

@@ -25,7 +25,7 @@ async fn start(bucket: &Bucket, number: u64, disk: &str) -> Result<Server> {
     };
     let members = Members::new(own, Clock::System);
     let record = InstallationRecord::open(bucket).await;
-    let claim = SingleServerClaim::open(bucket, &members, "", record).await?;
+    let claim = SingleServerClaim::open(bucket, &members, "", DiskFacts::default(), record).await?;
     let kept = claim.clone();
     Ok(Server { claim, running: tokio::spawn(async move { kept.run().await }) })
 }
