@@ -13,6 +13,7 @@ use std::str::FromStr;
 pub const SIGNAL_KEYS: [&str; 3] = ["logs", "metrics", "traces"];
 const DEFAULT_KEY: &str = "default";
 const FREE_SPACE_KEY: &str = "free_space";
+const TOTAL_KEY: &str = "total";
 
 const FOREVER: &str = "forever";
 const SEPARATOR: &str = " or ";
@@ -37,6 +38,8 @@ pub struct Retention {
     signals: [Option<RetentionLimit>; 3],
     /// Space that stays free on the disk of the blocks.
     pub free_space: Option<ByteSize>,
+    /// Size of the blocks and key indexes of all signals together; 0 is no limit.
+    pub total: Option<ByteSize>,
 }
 
 impl Retention {
@@ -48,6 +51,23 @@ impl Retention {
     /// Whether the key has a value.
     pub fn is_set(&self) -> bool {
         *self != Self::default()
+    }
+
+    /// Returns this value with the limits of `earlier` that it does not name. A plain `forever` lifts them all.
+    #[must_use]
+    pub fn over(&self, earlier: &Self) -> Self {
+        let forever = Self { default: Some(RetentionLimit::default()), ..Self::default() };
+        if *self == forever {
+            return forever;
+        }
+        let named = self.by_signal();
+        let before = earlier.by_signal();
+        Self {
+            default: None,
+            signals: std::array::from_fn(|signal| named[signal].or(before[signal])),
+            free_space: self.free_space.or(earlier.free_space),
+            total: self.total.or(earlier.total),
+        }
     }
 
     /// Reads the key as it is in a file.
@@ -63,13 +83,15 @@ impl Retention {
         for (key, value) in keys {
             let text = text_of(value);
             let limit = || text.as_deref().map(str::parse::<RetentionLimit>).transpose();
+            let size = || text.as_deref().map(|text| size_of_key(key, text)).transpose();
             match (key.as_str(), SIGNAL_KEYS.iter().position(|signal| signal == key)) {
                 (_, Some(signal)) => retention.signals[signal] = limit()?,
                 (DEFAULT_KEY, _) => retention.default = limit()?,
-                (FREE_SPACE_KEY, _) => retention.free_space = text.as_deref().map(free_space).transpose()?,
+                (FREE_SPACE_KEY, _) => retention.free_space = size()?,
+                (TOTAL_KEY, _) => retention.total = size()?,
                 _ => {
                     return Err(Error::invalid(format!(
-                        "{key:?} is no key of this section; its keys are logs, metrics, traces, default and free_space"
+                        "{key:?} is no key of this section; its keys are logs, metrics, traces, default, total and free_space"
                     )));
                 }
             }
@@ -79,12 +101,13 @@ impl Retention {
 
     fn to_value(&self) -> Value {
         let text = |limit: Option<RetentionLimit>| limit.map(|limit| limit.to_string());
-        if self.signals == [None; 3] && self.free_space.is_none() {
+        if self.signals == [None; 3] && self.free_space.is_none() && self.total.is_none() {
             return text(self.default).unwrap_or_default().into();
         }
         let others = [
             (DEFAULT_KEY, text(self.default)),
             (FREE_SPACE_KEY, self.free_space.map(|size| size.to_string())),
+            (TOTAL_KEY, self.total.map(|size| size.to_string())),
         ];
         let keys = SIGNAL_KEYS.into_iter().zip(self.signals.map(text)).chain(others);
         Map::from_iter(keys.filter_map(|(key, text)| Some((key.to_owned(), text?.into())))).into()
@@ -106,11 +129,11 @@ fn size_of(text: &str) -> Option<ByteSize> {
     text.parse().ok().filter(|_| text.ends_with(['B', 'b']))
 }
 
-fn free_space(text: &str) -> Result<ByteSize, Error> {
+fn size_of_key(key: &str, text: &str) -> Result<ByteSize, Error> {
     let none = (text == "0").then_some(ByteSize(0));
     size_of(text)
         .or(none)
-        .ok_or_else(|| Error::invalid(format!("free_space is {text:?}; write a size such as 20GB")))
+        .ok_or_else(|| Error::invalid(format!("{key} is {text:?}; write a size such as 20GB")))
 }
 
 impl FromStr for RetentionLimit {
@@ -183,13 +206,26 @@ mod tests {
             ("0", ["forever"; 3]),
             ("''", [""; 3]),
             ("{default: 36h, metrics: forever, traces: 5GB}", ["1d12h", "forever", "5GB"]),
-            ("{logs: 1y or 1TB, traces: null, free_space: 20GB}", ["365d or 1TB", "", ""]),
+            ("{logs: 1y or 1TB, traces: null, free_space: 20GB, total: 2TB}", ["365d or 1TB", "", ""]),
         ] {
             let retention = read(text).unwrap();
             let limits =
                 retention.by_signal().map(|limit| limit.map(|it| it.to_string()).unwrap_or_default());
             assert_eq!(limits, expected, "{text}");
             assert_eq!(Retention::from_value(&retention.to_value()).unwrap(), retention, "{text}");
+        }
+    }
+
+    #[test]
+    fn a_change_keeps_the_limits_that_it_does_not_name() {
+        let earlier = read("{logs: 9d, total: 5GB}").unwrap();
+        for (change, expected) in [
+            ("{traces: 2d}", "{logs: 9d, traces: 2d, total: 5GB}"),
+            ("30d", "{logs: 30d, metrics: 30d, traces: 30d, total: 5GB}"),
+            ("{total: 0}", "{logs: 9d, total: 0}"),
+            ("forever", "forever"),
+        ] {
+            assert_eq!(read(change).unwrap().over(&earlier), read(expected).unwrap(), "{change}");
         }
     }
 
@@ -208,6 +244,7 @@ mod tests {
             "{log: 30d}",
             "{logs: {age: 30d}}",
             "{free_space: 20}",
+            "{total: 30d}",
         ] {
             assert!(read(text).is_err(), "{text}");
         }

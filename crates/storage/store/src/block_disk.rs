@@ -33,6 +33,8 @@ pub struct BlockDisk {
     pub last_rejection: Mutex<Option<(i64, u64)>>,
     /// Monotonic time at which the disk was last full or had little more than the reserve free.
     pub last_shortage_ns: Mutex<Option<i64>>,
+    /// The [`crate::SizeLimits::revision`] and the monotonic time of the last check of `retention.total`.
+    pub last_total_check: Mutex<Option<(u64, i64)>>,
     /// Uncompressed size of each write-ahead log: the last estimate plus the batches appended since. The
     /// value is huge before the first estimate.
     pub wal_bytes: PerSignal<AtomicU64>,
@@ -53,6 +55,7 @@ impl BlockDisk {
             reused_until_ns: AtomicI64::new(i64::MIN),
             last_rejection: Mutex::default(),
             last_shortage_ns: Mutex::default(),
+            last_total_check: Mutex::default(),
             wal_bytes: PerSignal::new(|_| AtomicU64::new(1 << 56)),
         }
     }

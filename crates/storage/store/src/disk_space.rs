@@ -8,6 +8,7 @@ mod reserve;
 
 pub use measure::{Disk, DiskKind, measure};
 
+use crate::background::rewriting_interval;
 use crate::block::BlockMeta;
 use crate::catalogue::{Change, Tombstone};
 use crate::compact::CompactionMode;
@@ -25,8 +26,8 @@ use std::sync::Arc;
 const KEPT_NS: i64 = DAY_NS;
 
 /// Shrinks the cache and applies retention at once if the disk is nearly full, and removes blocks if
-/// `compactor.retention_free_space` is not free. `engines` has one engine for each signal. They may still
-/// replay their logs.
+/// they exceed `retention.total`, or if `compactor.retention_free_space` is not free. `engines` has one engine
+/// for each signal. They may still replay their logs.
 ///
 /// # Errors
 /// [`base::ErrorKind::Unavailable`], after all steps were tried. Blocks that were already removed stay removed.
@@ -38,16 +39,47 @@ pub fn make_room<'a>(engines: &'a [&'a Arc<Engine>]) -> BoxFuture<'a, Result<()>
             return Ok(());
         }
         let mut result = Ok(());
-        if first.is_short_of_space() {
+        let is_short = first.is_short_of_space();
+        if is_short {
             for engine in engines {
                 result = result.and(engine.delete_unneeded().await);
             }
+        }
+        if first.begins_total_check() || is_short {
+            result = result.and(keep_within_total(engines, (first.size_limits)().total_bytes).await);
         }
         match missing_bytes(first).await {
             0 => result,
             missing_bytes => result.and(free(engines, missing_bytes).await),
         }
     })
+}
+
+/// Removes the oldest blocks of all signals until the rest has at most `total_bytes`, unless that is 0. The free
+/// space plays no part, so the files of other programs cause no deletion.
+async fn keep_within_total(engines: &[&Arc<Engine>], total_bytes: u64) -> Result<()> {
+    if total_bytes == 0 || !engines.iter().any(|engine| engine.division.leads(engine.signal)) {
+        return Ok(());
+    }
+    let mut blocks = Vec::new();
+    let mut used_bytes = 0;
+    for engine in engines {
+        if engine.division.shares(engine.signal) {
+            // Another compactor may just have made room.
+            engine.catalogue.refresh().await?;
+        }
+        let state = engine.catalogue.complete_state().await?;
+        blocks.extend(state.all_blocks().map(|meta| (meta.clone(), *engine)));
+        used_bytes += engine.used_bytes();
+    }
+    if used_bytes <= total_bytes {
+        return Ok(());
+    }
+    // The key indexes shrink with their blocks, so the blocks give only their share of the excess.
+    let block_bytes: u64 = blocks.iter().map(|(meta, _)| meta.size_bytes).sum();
+    let block_share = block_bytes as f64 / used_bytes as f64;
+    let excess_bytes = ((used_bytes - total_bytes) as f64 * block_share).ceil() as u64;
+    remove_up_to(engines, blocks, excess_bytes).await
 }
 
 /// Bytes by which the free space is below `compactor.retention_free_space`. A setting within the reserve would never take effect,
@@ -87,31 +119,44 @@ pub fn free<'a>(engines: &'a [&'a Arc<Engine>], missing_bytes: u64) -> BoxFuture
             // new to remove, and the disk would fill up.
             let kept_since_ns = engine.clock.now_ns().saturating_sub(KEPT_NS);
             let is_old = |meta: &&Arc<BlockMeta>| meta.max_ns < kept_since_ns;
-            blocks.extend(state.all_blocks().filter(is_old).map(|meta| (meta.clone(), engine)));
+            blocks.extend(state.all_blocks().filter(is_old).map(|meta| (meta.clone(), *engine)));
         }
-        blocks.sort_by_key(|(meta, _)| meta.max_ns);
-        let mut readers = PerSignal::new(|_| None);
-        let mut chosen = Vec::new();
-        for (meta, engine) in blocks {
-            if freed_bytes >= missing_bytes {
-                break;
-            }
-            let new_reader = || PinReader::new(engine, engine.clock.confirmed_ns());
-            let pins = readers[engine.signal].get_or_insert_with(new_reader);
-            let Some(pinned) = pins.overlapping(&meta).await else { continue };
-            if pinned.is_empty() {
-                freed_bytes += meta.size_bytes;
-                chosen.push(meta);
-            } else {
-                // Remove the chosen blocks first, because the rewrite takes long enough for somebody to pin
-                // them in the meantime.
-                result = result.and(remove_oldest(engines, &std::mem::take(&mut chosen)).await);
-                freed_bytes += free_unpinned(engine, &meta, pinned).await;
-                pins.invalidate();
-            }
-        }
-        result.and(remove_oldest(engines, &chosen).await)
+        result.and(remove_up_to(engines, blocks, missing_bytes.saturating_sub(freed_bytes)).await)
     })
+}
+
+/// Removes the oldest of `blocks` except for their pinned rows, until that frees `missing_bytes`. Blocks of a
+/// signal that another process leads are only counted, because that process makes the same choice.
+async fn remove_up_to(
+    engines: &[&Arc<Engine>],
+    mut blocks: Vec<(Arc<BlockMeta>, &Arc<Engine>)>,
+    missing_bytes: u64,
+) -> Result<()> {
+    blocks.sort_by_key(|(meta, _)| meta.max_ns);
+    let mut readers = PerSignal::new(|_| None);
+    let mut chosen = Vec::new();
+    let mut freed_bytes = 0;
+    let mut result = Ok(());
+    for (meta, engine) in blocks {
+        if freed_bytes >= missing_bytes {
+            break;
+        }
+        let leads = engine.division.leads(engine.signal);
+        let new_reader = || PinReader::new(engine, engine.clock.confirmed_ns());
+        let pins = readers[engine.signal].get_or_insert_with(new_reader);
+        let Some(pinned) = pins.overlapping(&meta).await else { continue };
+        if pinned.is_empty() {
+            freed_bytes += meta.size_bytes;
+            chosen.extend(leads.then_some(meta));
+        } else if leads {
+            // Remove the chosen blocks first, because the rewrite takes long enough for somebody to pin
+            // them in the meantime.
+            result = result.and(remove_oldest(engines, &std::mem::take(&mut chosen)).await);
+            freed_bytes += free_unpinned(engine, &meta, pinned).await;
+            pins.invalidate();
+        }
+    }
+    result.and(remove_oldest(engines, &chosen).await)
 }
 
 /// Removes `blocks` with one catalogue entry for each signal.
@@ -125,7 +170,7 @@ async fn remove_oldest(engines: &[&Arc<Engine>], blocks: &[Arc<BlockMeta>]) -> R
             let at_ns = engine.clock.confirmed_ns();
             tracing::warn!(
                 %tenant, block = name, rows = meta.rows, bytes = meta.size_bytes,
-                "removing the oldest block, because less than compactor.retention_free_space or the reserve is free"
+                "removing the oldest block, because of retention.total or retention.free_space"
             );
             removed.push(Tombstone { tenant, name, at_ns });
         }
@@ -141,8 +186,8 @@ async fn free_unpinned(engine: &Engine, meta: &Arc<BlockMeta>, pinned: PinnedRow
     match engine.trim(meta, RowRetention::all(meta), pinned, CompactionMode::Forced).await {
         Ok(None) => 0,
         Ok(Some(remaining_bytes)) => {
-            tracing::warn!(%tenant, block, "kept only the pinned data of the oldest block, because less than \
-                 compactor.retention_free_space is free");
+            tracing::warn!(%tenant, block, "kept only the pinned data of the oldest block, because of \
+                 retention.total or retention.free_space");
             meta.size_bytes.saturating_sub(remaining_bytes)
         }
         // The disk may be too full for a rewrite, and the next block can still make room.
@@ -161,6 +206,20 @@ impl Engine {
     pub(crate) fn has_read_catalogue(&self) -> bool {
         let is_open = matches!(*self.phase().borrow(), Phase::Replaying { .. } | Phase::Ready);
         is_open && self.catalogue.is_read() && self.clock.has_confirmed_time()
+    }
+
+    /// Whether a check of `retention.total` is due, and begins the next interval if so. The interval also begins
+    /// with a start and with each change of the retention, which leaves time to correct a mistake.
+    fn begins_total_check(&self) -> bool {
+        let revision = (self.size_limits)().revision;
+        let now_ns = self.clock.monotonic_ns();
+        let mut last = self.block_disk.last_total_check.lock();
+        let last_ns = last.filter(|(checked, _)| *checked == revision).map(|(_, at_ns)| at_ns);
+        let is_due = last_ns.is_some_and(|at_ns| now_ns - at_ns >= rewriting_interval(&self.config).ns());
+        if is_due || last_ns.is_none() {
+            *last = Some((revision, now_ns));
+        }
+        is_due
     }
 
     /// Deletes what the background work would delete later: expired blocks and the objects of removed ones.

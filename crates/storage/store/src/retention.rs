@@ -9,6 +9,7 @@ pub mod pinned;
 pub mod preview;
 mod streams;
 mod tenant_rules;
+pub mod total;
 
 use crate::block::BlockMeta;
 use crate::catalogue::{Change, NameHash, State, Tombstone};

@@ -17,6 +17,10 @@ pub struct SizeLimits {
     pub block_bytes: PerSignal<u64>,
     /// Space that stays free on the disk of the blocks.
     pub free_bytes: u64,
+    /// Maximum size of the blocks and key indexes of all signals together.
+    pub total_bytes: u64,
+    /// Whether nobody has chosen `total_bytes`, so that its deletions need a warning.
+    pub is_total_default: bool,
 }
 
 impl SizeLimits {
@@ -25,7 +29,8 @@ impl SizeLimits {
         let block_bytes = PerSignal::from(config.compactor.retention_sizes().map(|size| size.0));
         let is_enabled = config.compactor.retention_enabled;
         let free_bytes = config.compactor.retention_free_space.0;
-        Self { is_enabled, revision: 0, block_bytes, free_bytes }
+        let total_bytes = config.retention.total.unwrap_or_default().0;
+        Self { is_enabled, revision: 0, block_bytes, free_bytes, total_bytes, is_total_default: false }
     }
 }
 

@@ -12,6 +12,9 @@ use std::sync::Arc;
 /// by this number, because large records no longer fit then.
 const FULL_WAL_SHARE: u64 = 16;
 
+/// A limit on the stored data is nearly reached when less than 1/N of it is left.
+const NEAR_LIMIT_SHARE: u64 = 10;
+
 static FREE_BYTES: Metric = Metric::gauge(
     "trefoil_disk_free_bytes",
     "Free space on a disk in bytes: that of the write-ahead logs, and that of the blocks if they are in a directory.",
@@ -58,6 +61,10 @@ pub struct Disk {
     pub is_full: bool,
     /// Estimated time until pushes are rejected; `None` if that is unknown, or more than a year.
     pub full_in_ns: Option<i64>,
+    /// The default limit on the size of the stored data, or 0 if somebody has chosen the retention.
+    pub default_limit_bytes: u64,
+    /// Estimated time until that limit deletes data, and 0 if it is nearly reached; otherwise like `full_in_ns`.
+    pub limit_in_ns: Option<i64>,
 }
 
 /// Measures the disks, and updates their metrics. `engines` has one engine for each signal. Does blocking
@@ -74,9 +81,19 @@ pub fn measure(engines: &[&Arc<Engine>]) -> Vec<Disk> {
     let wal_bytes: u64 = engines.iter().map(|engine| engine.wal.usage().bytes).sum();
     let of_blocks = block_space.map(|space| {
         let usable_bytes = space.free_bytes + if first.block_disk.has_wal { wal_bytes } else { 0 };
-        let kept_free_bytes = (first.size_limits)().free_bytes;
+        let sizes = (first.size_limits)();
+        let kept_free_bytes = sizes.free_bytes;
         let forecast = forecast_all(engines);
         let growth = forecast.as_ref().map(|(_, growth)| growth).filter(|_| kept_free_bytes == 0);
+        let time_to_ns = |bytes| growth.and_then(|growth| growth.time_to_ns(bytes));
+        let disk_room_bytes = usable_bytes.saturating_sub(margin_bytes(space));
+        let used_bytes: u64 = engines.iter().map(|engine| engine.used_bytes()).sum();
+        let limit_room_bytes = sizes.total_bytes.saturating_sub(used_bytes);
+        let has_limit = sizes.total_bytes > 0;
+        let is_limit_first = has_limit && limit_room_bytes < disk_room_bytes;
+        let is_limit_near = limit_room_bytes < sizes.total_bytes / NEAR_LIMIT_SHARE;
+        let limit_in_ns = if is_limit_near { Some(0) } else { time_to_ns(limit_room_bytes) };
+        let has_default_limit = has_limit && sizes.is_total_default;
         Disk {
             kind: DiskKind::Blocks,
             space,
@@ -84,8 +101,9 @@ pub fn measure(engines: &[&Arc<Engine>]) -> Vec<Disk> {
             stored_bytes: forecast.as_ref().map_or(0, |(bytes, _)| *bytes),
             kept_free_bytes,
             is_full: first.is_disk_full(),
-            full_in_ns: growth
-                .and_then(|growth| growth.time_to_ns(usable_bytes.saturating_sub(margin_bytes(space)))),
+            full_in_ns: time_to_ns(disk_room_bytes).filter(|_| !is_limit_first),
+            default_limit_bytes: if has_default_limit { sizes.total_bytes } else { 0 },
+            limit_in_ns: limit_in_ns.filter(|_| has_default_limit),
         }
     });
     let of_wal = wal_space.filter(|_| !first.block_disk.has_wal).map(|space| Disk {

@@ -10,6 +10,7 @@ use super::ExpiredBlocks;
 use super::pinned::expired_beside_pins;
 use super::streams::missing_mark;
 use super::tenant_rules::RulesByTenant;
+use super::total::sizes_of_signals;
 use crate::block::{Block, BlockMeta};
 use crate::catalogue::Catalogue;
 use crate::compact::BlockCursor;
@@ -57,7 +58,8 @@ pub fn expired_rows<'a>(
     now_ns: i64,
 ) -> BoxFuture<'a, Result<Vec<ExpiredRows>>> {
     Box::pin(async move {
-        let settings = (config, limits, SizeLimits::of(config).block_bytes[signal]);
+        let sizes = sizes_of_signals(bucket, SizeLimits::of(config)).await?;
+        let settings = (config, limits, sizes[signal]);
         Ok(preview_retention(bucket, signal, settings, parse_selector, pins, now_ns).await?.expired)
     })
 }

@@ -267,6 +267,35 @@ async fn a_missing_block_is_lost_unless_it_has_expired_and_has_no_pin() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn the_total_limit_deletes_only_beyond_itself_and_keeps_pinned_rows() {
+    for (total_bytes, remaining) in [(1 << 30, 3), (1, 1)] {
+        let mut setup = TestSetup::new();
+        setup.config.compactor.retention_enabled = true;
+        setup.config.compactor.compaction_interval = Period(0);
+        setup.config.retention.total = Some(ByteSize(total_bytes));
+        let (store, pins) = open(&setup, first_hour()).await;
+        push(&store, "a", &[(NOW_NS, "pinned"), (NOW_NS + 2 * HOUR_NS - 1, "later")]).await;
+        push(&store, "b", &[(NOW_NS, "other")]).await;
+        store.flush(None).await.unwrap();
+        assert_eq!(expired_rows(&setup, Signal::Line, Some(&*pins), NOW_NS).await, 3 - remaining);
+
+        Store::make_room(&[&store]).await.unwrap();
+        assert_eq!(texts(&store).await.len(), 3, "a mistake can be corrected for one interval");
+        setup.clock.advance(3 * DAY_NS);
+        Store::make_room(&[&store]).await.unwrap();
+        // Another program fills the disk.
+        store
+            .engine
+            .block_disk
+            .set_space(Some(base::disk::DiskSpace { free_bytes: 0, total_bytes: 1 << 40 }));
+        Store::make_room(&[&store]).await.unwrap();
+        let texts = texts(&store).await;
+        assert!(texts.len() as u64 == remaining && texts.iter().any(|text| text == "pinned"), "{texts:?}");
+        kill(store).await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_long_block_with_a_pin_is_rewritten_once_a_day() {
     let mut setup = TestSetup::new();
     setup.limits = Limits { retention_period: Period(DAY_NS), ..Limits::default() }.fixed();
