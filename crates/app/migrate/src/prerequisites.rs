@@ -23,6 +23,9 @@ const NEEDS: [(&str, &str); 10] = [
     ("trefoil.daily_export.directory|s3|azure|gcs", "trefoil.daily_export.enabled"),
 ];
 
+/// A file does not show whether its installation has stored a retention, which turns the switch on.
+const STORED_RETENTION: &str = "a new installation applies it from Trefoil's own file; otherwise ";
+
 /// Returns each key of the translated `settings` and of the `runtime` file that lacks its prerequisite, with the reason.
 pub fn unmet(settings: &Value, runtime: &Value) -> Vec<(String, String)> {
     static DEFAULTS: LazyLock<Value> = LazyLock::new(Config::default_keys);
@@ -46,7 +49,8 @@ pub fn unmet(settings: &Value, runtime: &Value) -> Vec<(String, String)> {
     let is_missing = |needed| place_of(needed).is_none() && !is_implied(needed);
     for (keys, needed) in NEEDS.into_iter().filter(|(_, needed)| is_missing(*needed)) {
         let places = walk::paths_of(keys).filter_map(|key| place_of(&key));
-        found.extend(places.map(|place| (place, format!("it has no effect without {needed}"))));
+        let exception = if needed == retention::SWITCH { STORED_RETENTION } else { "" };
+        found.extend(places.map(|place| (place, format!("{exception}it has no effect without {needed}"))));
     }
     found
 }

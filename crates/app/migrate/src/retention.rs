@@ -1,7 +1,7 @@
-//! Translates the key `retention` into the switch, the periods and the sizes that it stands for. No other code reads that key.
+//! Translates the key `retention` into the switch, the periods and the sizes that it stands for.
 
 use crate::effect::RefusedKey;
-use crate::tree;
+use crate::{Product, tree};
 use anyhow::Result;
 use base::unit::{ByteSize, Period};
 use config::retention::{Retention, SIGNAL_KEYS};
@@ -49,6 +49,14 @@ pub fn expand(file: &mut Value) -> Result<()> {
         set(file, FREE_SPACE, size)?;
     }
     set(file, SWITCH, true)
+}
+
+/// Whether the expanded `file` decides the retention, so that a stored one does not apply. Loki ignores a period
+/// without the switch, so a stored retention must not turn on that of another product's file.
+pub fn is_named(file: &Value, product: Product) -> bool {
+    let states_period =
+        LIMITS.into_iter().any(|(key, _)| read::<Period>(file, key).is_some_and(|period| !period.is_zero()));
+    tree::at(file, SWITCH).is_some() || (states_period && product != Product::Trefoil)
 }
 
 fn read<T: DeserializeOwned>(file: &Value, key: &str) -> Option<T> {
@@ -131,6 +139,20 @@ mod tests {
             );
             let config = Config { retention: Default::default(), ..config };
             assert_eq!(config.changed_keys(&load(product, &long, &[]).unwrap()), [""; 0], "{short}");
+        }
+    }
+
+    #[test]
+    fn a_file_names_a_retention_with_the_switch_or_with_a_period_that_its_product_ignores() {
+        let period = serde_json::json!({"limits_config": {"retention_period": "9d"}});
+        let off = serde_json::json!({"compactor": {"retention_enabled": false}});
+        for (file, product, is_named) in [
+            (&period, Product::Trefoil, false),
+            (&period, Product::Loki, true),
+            (&off, Product::Trefoil, true),
+            (&serde_json::json!({}), Product::Loki, false),
+        ] {
+            assert_eq!(super::is_named(file, product), is_named, "{file}");
         }
     }
 

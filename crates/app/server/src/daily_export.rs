@@ -60,6 +60,7 @@ pub fn start(
 ) -> Result<()> {
     let Some(settings) = Settings::new(&core.config)? else { return Ok(()) };
     let sizes = limits.size_limits();
+    let measured = stores.shared();
     let export = Arc::new(DailyExport {
         settings,
         destination: Settings::open_destination(&core.config, bucket)?,
@@ -71,8 +72,11 @@ pub fn start(
         }),
         limits: limits.enforced(),
         has_size_retention: Box::new(move || {
-            let SizeLimits { block_bytes, free_bytes, .. } = sizes();
-            free_bytes > 0 || Signal::ALL.into_iter().any(|signal| block_bytes[signal] > 0)
+            let SizeLimits { block_bytes, free_bytes, total_bytes, .. } = sizes();
+            // The total limit leaves the data far above half of it, so below that it has deleted nothing.
+            let used_bytes = || measured.values().into_iter().map(|store| store.used_bytes()).sum::<u64>();
+            let is_total_near = total_bytes > 0 && used_bytes() > total_bytes / 2;
+            is_total_near || free_bytes > 0 || Signal::ALL.into_iter().any(|signal| block_bytes[signal] > 0)
         }),
         memory: core.query_memory.clone(),
         pool: core.pool.sibling(),

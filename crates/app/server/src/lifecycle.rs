@@ -220,7 +220,8 @@ impl Reloader {
             trigger == Trigger::Operator || !installation.has_empty_file(),
             "the configuration file is empty; write {{}} into it if all settings are to have their defaults"
         );
-        let LoadedConfig { config: loaded, shared_limits, warnings, notes, .. } = installation.load()?;
+        let LoadedConfig { config: loaded, shared_limits, names_retention, warnings, notes, .. } =
+            installation.load()?;
         let parts = &self.parts;
         let running = self.in_force();
         let config = Arc::new(keys::after_reload(&running, &loaded));
@@ -247,7 +248,7 @@ impl Reloader {
         backup::schedule::Schedule::with_destination(&config, &self.bucket)?;
         let set_access = self.access.prepare_reload(&running, &config, &self.clock)?;
         let set_routes = parts.routes.prepare(&config.alertmanager)?;
-        parts.limits.reload(&config, &shared_limits, |changes_retention| {
+        parts.limits.reload(&config, &shared_limits, names_retention, |changes_retention| {
             check_pending(changes_retention)?;
             // This is the last step that can fail, and a failure changes nothing.
             Ok(parts.forwarder.apply(&config.global, &config.remote_write)?)

@@ -7,10 +7,12 @@
 
 mod differences;
 mod settings;
+mod stored_setting;
 
 pub use settings::{RetentionSettings, enforced_limits};
+pub use stored_setting::{Setting, places};
 
-use arc_swap::ArcSwap;
+use arc_swap::{ArcSwap, ArcSwapOption};
 use base::{Warning, Warnings};
 use cluster::expected::{ExpectedMembers, PeerRetention};
 use cluster::member::{Member, Role};
@@ -44,6 +46,8 @@ pub struct AgreedRetention {
     is_compactor: bool,
     own: OnceLock<watch::Receiver<Arc<RetentionSettings>>>,
     state: ArcSwap<State>,
+    /// The retention that the bucket has stored, while it limits this node. It counts like one more compactor.
+    ceiling: ArcSwapOption<RetentionSettings>,
 }
 
 #[derive(Default)]
@@ -65,7 +69,23 @@ impl AgreedRetention {
     pub fn new(member: &Member) -> Arc<Self> {
         let is_compactor = member.configured_roles().contains(&Role::Compactor);
         let state = ArcSwap::from_pointee(State { others: vec![Arc::default()], ..State::default() });
-        Arc::new(Self { name: member.name.clone(), is_compactor, own: OnceLock::new(), state })
+        let ceiling = ArcSwapOption::empty();
+        Arc::new(Self { name: member.name.clone(), is_compactor, own: OnceLock::new(), state, ceiling })
+    }
+
+    /// Whether this node is configured to apply retention.
+    pub fn is_compactor(&self) -> bool {
+        self.is_compactor
+    }
+
+    /// Whether all other compactors are known to have `settings`.
+    pub fn all_have(&self, settings: &RetentionSettings) -> bool {
+        self.state.load().others.iter().all(|other| **other == *settings)
+    }
+
+    /// From now on, this node deletes nothing that `ceiling` keeps.
+    pub fn set_ceiling(&self, ceiling: Option<RetentionSettings>) {
+        self.ceiling.store(ceiling.map(Arc::new));
     }
 
     /// Sets the source of the settings of this node. Call it before [`AgreedRetention::run`].
@@ -80,7 +100,10 @@ impl AgreedRetention {
         Arc::new(move |tenant| {
             let mut limits = limits(tenant);
             let state = agreed.state.load();
-            for other in state.others.iter().map(|settings| settings.of(tenant.as_str())) {
+            let ceiling = agreed.ceiling.load();
+            for other in
+                state.others.iter().chain(ceiling.iter()).map(|settings| settings.of(tenant.as_str()))
+            {
                 if *other != TenantRetention::new(&limits, true) {
                     other.extend(Arc::make_mut(&mut limits));
                 }
@@ -93,7 +116,9 @@ impl AgreedRetention {
     pub fn size_limits(self: &Arc<Self>, own: ReadSizeLimits) -> ReadSizeLimits {
         let agreed = self.clone();
         Arc::new(move || {
-            agreed.state.load().others.iter().fold(own(), |limits, other| other.extend_sizes(limits))
+            let state = agreed.state.load();
+            let ceiling = agreed.ceiling.load();
+            state.others.iter().chain(ceiling.iter()).fold(own(), |limits, other| other.extend_sizes(limits))
         })
     }
 

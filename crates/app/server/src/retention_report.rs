@@ -1,7 +1,9 @@
 //! The report on retention for the UI: its limits, the size of the stored data, and the data that its next round deletes.
+//! A proposed retention is stored exactly as its report has shown it.
 
-use crate::retention::AgreedRetention;
+use crate::retention::{AgreedRetention, Setting, places};
 use crate::runtime_limits::RuntimeLimits;
+use crate::stored_retention::StoredRetention;
 use api::retention::{ExpiredData, ReportRetention, RetentionReport, SignalRetention};
 use base::unit::{ByteSize, MS_NS, Period, SECOND_NS};
 use base::{Error, Result};
@@ -11,7 +13,7 @@ use config::retention::{Retention, RetentionLimit};
 use limits::TenantLimits;
 use model::{BoxFuture, PerSignal, Signal};
 use std::sync::Arc;
-use store::{ExpiredRows, SizeLimits};
+use store::{ExpiredRows, SizeLimits, Store};
 use tokio::sync::{Semaphore, watch};
 
 /// Maximum number of reports that are running or queued. Each report reads whole catalogues, so only one runs
@@ -26,6 +28,8 @@ pub struct RetentionReporter {
     config: watch::Receiver<Arc<Config>>,
     limits: Arc<RuntimeLimits>,
     agreed: Arc<AgreedRetention>,
+    stored: Arc<StoredRetention>,
+    stores: PerSignal<Arc<Store>>,
     bucket: Bucket,
     pins: Arc<pins::PinStore>,
     admitted: Semaphore,
@@ -47,12 +51,20 @@ impl RetentionReporter {
         config: watch::Receiver<Arc<Config>>,
         limits: Arc<RuntimeLimits>,
         agreed: Arc<AgreedRetention>,
+        stored: Arc<StoredRetention>,
+        stores: PerSignal<Arc<Store>>,
         bucket: Bucket,
         pins: Arc<pins::PinStore>,
     ) -> Self {
         let admitted = Semaphore::new(REPORTS_MAX);
         let turn = tokio::sync::Mutex::default();
-        Self { config, limits, agreed, bucket, pins, admitted, turn }
+        Self { config, limits, agreed, stored, stores, bucket, pins, admitted, turn }
+    }
+
+    /// The stored setting after the change `proposed`.
+    fn changed_setting(&self, proposed: &Retention) -> Setting {
+        let earlier = self.limits.stored().unwrap_or_default();
+        Setting { value: proposed.over(&earlier.value), is_default: false }
     }
 
     /// Returns the settings in force, or, if `proposed` is set, those that would apply if all nodes used it.
@@ -63,7 +75,11 @@ impl RetentionReporter {
             let limits = self.agreed.limits(self.limits.enforced());
             return Ok(Settings { config, of_node: self.limits.clone(), limits, sizes: agreed_sizes() });
         }
-        apply(proposed, &mut config);
+        if self.limits.file_wins() {
+            apply(proposed, &mut config);
+        } else {
+            config = self.changed_setting(proposed).applied_to(&config);
+        }
         let of_node = RuntimeLimits::open(&config).map_err(|error| Error::invalid(format!("{error:#}")))?;
         let limits = of_node.enforced();
         let read_sizes = of_node.size_limits();
@@ -74,12 +90,13 @@ impl RetentionReporter {
         &self,
         settings: &Settings,
         signal: Signal,
+        size_max: u64,
         now_ns: i64,
     ) -> Result<SignalRetention> {
         let preview = store::preview_retention(
             &self.bucket,
             signal,
-            (&settings.config, &settings.limits, settings.sizes.block_bytes[signal]),
+            (&settings.config, &settings.limits, size_max),
             query::parse_row_selector,
             Some(&*self.pins),
             now_ns,
@@ -103,18 +120,13 @@ impl RetentionReporter {
     }
 }
 
-/// Applies the limits in `proposed` to `config`. Signals that it does not name keep their limits.
+/// Applies the limits in `proposed` to `config`, as if its file had them. Signals that it does not name keep their limits.
 fn apply(proposed: &Retention, config: &mut Config) {
-    let Config { limits_config: limits, compactor, .. } = config;
+    let compactor = &mut config.compactor;
     let was_enabled = std::mem::replace(&mut compactor.retention_enabled, true);
     compactor.retention_free_space = proposed.free_space.unwrap_or(compactor.retention_free_space);
-    // The age and the size of logs, metrics and traces, in the order of `Retention::by_signal`.
-    let places = [
-        (&mut limits.retention_period, &mut compactor.logs_retention_size),
-        (&mut limits.compactor_blocks_retention_period, &mut compactor.blocks_retention_size),
-        (&mut limits.block_retention, &mut compactor.traces_retention_size),
-    ];
-    for ((age, size), limit) in places.into_iter().zip(proposed.by_signal()) {
+    config.retention.total = proposed.total.or(config.retention.total);
+    for ((age, size), limit) in places(config).into_iter().zip(proposed.by_signal()) {
         if let Some(limit) = limit {
             (*age, *size) = (limit.age, limit.size);
         } else if !was_enabled {
@@ -141,19 +153,37 @@ impl ReportRetention for RetentionReporter {
             let _turn = self.turn.lock().await;
             let settings = self.settings(proposed)?;
             let now_ns = self.bucket.clock().confirmed_ns();
+            let sizes_max = store::sizes_of_signals(&self.bucket, settings.sizes).await?;
             let mut signals = Vec::new();
             for signal in Signal::ALL {
-                signals.push(self.signal_report(&settings, signal, now_ns).await?);
+                signals.push(self.signal_report(&settings, signal, sizes_max[signal], now_ns).await?);
             }
             let Settings { config, of_node, sizes, .. } = settings;
             let tenants_with_overrides = of_node.watch_retention().borrow().overrides.len();
             Ok(RetentionReport {
                 signals,
                 free_space_bytes: sizes.free_bytes,
+                total_bytes: sizes.total_bytes,
+                is_total_default: sizes.is_total_default,
+                is_set_by_file: self.limits.file_wins(),
                 tenants_with_overrides,
                 interval_seconds: store::rewriting_interval(&config).ns() / SECOND_NS,
                 notes: if proposed.is_set() { Vec::new() } else { self.agreed.notes() },
             })
         })
+    }
+
+    fn store<'a>(&'a self, proposed: &'a Retention) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move { self.stored.set(&self.changed_setting(proposed)).await })
+    }
+
+    fn config(&self) -> Arc<Config> {
+        self.limits.config()
+    }
+
+    fn room_bytes(&self) -> Option<u64> {
+        let limit = self.limits.size_limit()?;
+        let used_bytes: u64 = self.stores.values().into_iter().map(|store| store.used_bytes()).sum();
+        Some(limit.0.saturating_sub(used_bytes))
     }
 }

@@ -1,7 +1,7 @@
 //! Each tenant's limits: the configured limits, overridden by the runtime file. The file is reloaded when it
 //! changes. While it is invalid, the last valid version stays in force.
 
-use crate::retention::{RetentionSettings, enforced_limits};
+use crate::retention::{RetentionSettings, Setting, enforced_limits};
 use anyhow::{Context, Result};
 use arc_swap::ArcSwap;
 use auth::Tenancy;
@@ -9,6 +9,7 @@ use auth::audit::{AuditEntry, AuditLog};
 use base::Reload;
 use base::Warning;
 use base::metrics::{Metric, Registry};
+use base::unit::ByteSize;
 use config::{Config, DerivedLimit};
 use ingest_rules::{HashKey, RuleSet};
 use limits::{Limits, TenantLimits};
@@ -51,7 +52,11 @@ pub struct RuntimeLimits {
 /// The limits from one configuration and one version of the runtime file. They are replaced together, so that
 /// retention never combines `retention_enabled` from one configuration with the periods from another.
 struct Snapshot {
+    /// The configuration of the file.
     config: Arc<Config>,
+    stored: Stored,
+    /// `config` with the stored retention, if that applies.
+    effective: Arc<Config>,
     shared_limits: Vec<DerivedLimit>,
     /// The runtime file; `None` without one.
     text: Option<String>,
@@ -60,6 +65,14 @@ struct Snapshot {
     shared: Arc<LimitSet>,
     sizes: SizeLimits,
     retention: Arc<RetentionSettings>,
+}
+
+/// The retention that the installation stores.
+#[derive(Clone)]
+struct Stored {
+    setting: Option<Setting>,
+    /// Whether the file names a retention, so that `setting` does not apply.
+    file_wins: bool,
 }
 
 struct LimitSet {
@@ -80,10 +93,11 @@ impl RuntimeLimits {
     /// # Errors
     /// The file is missing or invalid.
     pub fn open(config: &Config) -> Result<Arc<Self>> {
-        Self::with_tenancy(config, &[], Tenancy::default())
+        Self::with_tenancy(config, &[], Tenancy::default(), true)
     }
 
     /// Like [`RuntimeLimits::open`], but `shared_limits` replace the defaults of `config` while `tenancy` has several tenants.
+    /// `names_retention` says whether the file overrules a stored retention.
     ///
     /// # Errors
     /// The file is missing or invalid.
@@ -91,8 +105,10 @@ impl RuntimeLimits {
         config: &Config,
         shared_limits: &[DerivedLimit],
         tenancy: Tenancy,
+        names_retention: bool,
     ) -> Result<Arc<Self>> {
-        let snapshot = Snapshot::new(Arc::new(config.clone()), shared_limits, read(config)?)?;
+        let stored = Stored { setting: None, file_wins: names_retention };
+        let snapshot = Snapshot::new(Arc::new(config.clone()), stored, shared_limits, read(config)?)?;
         Ok(Arc::new(Self {
             tenancy,
             file: Mutex::new(Reload::in_force(FILE_NAME, snapshot.text.clone())),
@@ -140,6 +156,40 @@ impl RuntimeLimits {
         self.retention.subscribe()
     }
 
+    /// The configuration with the retention in force, which may be the stored one.
+    pub(crate) fn config(&self) -> Arc<Config> {
+        self.current.load().effective.clone()
+    }
+
+    /// The limit on the size of all stored data, if there is one.
+    pub(crate) fn size_limit(&self) -> Option<ByteSize> {
+        self.config().retention.total.filter(|size| size.0 > 0)
+    }
+
+    /// Whether the file names a retention, so that the stored one does not apply.
+    pub(crate) fn file_wins(&self) -> bool {
+        self.current.load().stored.file_wins
+    }
+
+    /// The retention that the installation stores.
+    pub(crate) fn stored(&self) -> Option<Setting> {
+        self.current.load().stored.setting.clone()
+    }
+
+    /// Applies the retention that the installation stores, unless the file names one.
+    pub(crate) fn set_stored(&self, setting: Option<Setting>) {
+        let _file = self.file.lock();
+        let old = self.current.load_full();
+        if old.stored.setting == setting {
+            return;
+        }
+        let stored = Stored { setting, file_wins: old.stored.file_wins };
+        match Snapshot::new(old.config.clone(), stored, &old.shared_limits, old.text.clone()) {
+            Ok(new) => self.publish(new.after(&old)),
+            Err(error) => tracing::error!(%error, "cannot apply the stored retention to the runtime file"),
+        }
+    }
+
     /// Records changes of the runtime file in `audit` from now on.
     pub fn note_changes(&self, audit: Arc<AuditLog>) {
         let _ = self.audit.set(audit);
@@ -154,25 +204,24 @@ impl RuntimeLimits {
         &self,
         config: &Arc<Config>,
         shared_limits: &[DerivedLimit],
+        names_retention: bool,
         confirm: impl FnOnce(bool) -> Result<()>,
     ) -> Result<()> {
         let mut file = self.file.lock();
         let old = self.current.load_full();
-        let with_text = |text| Snapshot::new(config.clone(), shared_limits, text);
-        let mut new = read(config).and_then(with_text).or_else(|error| {
+        let stored = Stored { setting: old.stored.setting.clone(), file_wins: names_retention };
+        let with_text = |text| Snapshot::new(config.clone(), stored.clone(), shared_limits, text);
+        let new = read(config).and_then(with_text).or_else(|error| {
             // A broken runtime file has its own warning, and must not block a reload that removes a user, for
             // example.
             let is_same_file = config.runtime_config.file == old.config.runtime_config.file;
             if is_same_file { with_text(old.text.clone()) } else { Err(error) }
         })?;
-        let changes_retention = new.retention != old.retention;
-        confirm(changes_retention)?;
-        let restarts_rounds = changes_retention || new.sizes.is_enabled != old.sizes.is_enabled;
-        new.sizes.revision = old.sizes.revision + u64::from(restarts_rounds);
+        confirm(new.retention != old.retention)?;
         if new.text != old.text {
             *file = Reload::in_force(FILE_NAME, new.text.clone());
         }
-        self.publish(new);
+        self.publish(new.after(&old));
         Ok(())
     }
 
@@ -214,7 +263,8 @@ impl RuntimeLimits {
         let old = self.current.load_full();
         let mut tenants = String::new();
         let is_in_force = file.update(read(&old.config), |text| {
-            let new = Snapshot::new(old.config.clone(), &old.shared_limits, text.clone())?;
+            let new =
+                Snapshot::new(old.config.clone(), old.stored.clone(), &old.shared_limits, text.clone())?;
             tenants = changed_tenants(&old.single.overrides, &new.single.overrides);
             self.publish(Snapshot { sizes: old.sizes, ..new });
             Ok(())
@@ -226,9 +276,18 @@ impl RuntimeLimits {
 impl Snapshot {
     /// Builds the limits from `config` and the runtime file's `text`. Logs the keys of `text` that have no
     /// effect.
-    fn new(config: Arc<Config>, shared_limits: &[DerivedLimit], text: Option<String>) -> Result<Self> {
-        let defaults = &config.limits_config;
-        let is_enabled = config.compactor.retention_enabled;
+    fn new(
+        config: Arc<Config>,
+        stored: Stored,
+        shared_limits: &[DerivedLimit],
+        text: Option<String>,
+    ) -> Result<Self> {
+        let setting = stored.setting.as_ref().filter(|_| !stored.file_wins);
+        let effective =
+            setting.map_or_else(|| config.clone(), |setting| Arc::new(setting.applied_to(&config)));
+        let is_total_default = setting.is_some_and(|setting| setting.is_default);
+        let defaults = &effective.limits_config;
+        let is_enabled = effective.compactor.retention_enabled;
         let parse = |defaults: &Limits| match &text {
             Some(text) => parse_overrides(text, defaults),
             None => Ok(Default::default()),
@@ -250,10 +309,18 @@ impl Snapshot {
         let overrides =
             single.overrides.iter().map(|(tenant, entry)| (tenant.clone(), entry.configured.clone()));
         let retention =
-            Arc::new(RetentionSettings::new(&config).with_overrides(is_enabled, &overrides.collect()));
+            Arc::new(RetentionSettings::new(&effective).with_overrides(is_enabled, &overrides.collect()));
         let shared_limits = shared_limits.to_vec();
-        let sizes = SizeLimits::of(&config);
-        Ok(Self { config, shared_limits, text, single, shared, sizes, retention })
+        let sizes = SizeLimits { is_total_default, ..SizeLimits::of(&effective) };
+        Ok(Self { config, stored, effective, shared_limits, text, single, shared, sizes, retention })
+    }
+
+    /// Continues the [`SizeLimits::revision`] of `old`.
+    fn after(mut self, old: &Self) -> Self {
+        let restarts_rounds =
+            self.retention != old.retention || self.sizes.is_enabled != old.sizes.is_enabled;
+        self.sizes.revision = old.sizes.revision + u64::from(restarts_rounds);
+        self
     }
 }
 

@@ -1,4 +1,4 @@
-//! The endpoint of the report on retention.
+//! The endpoints that report on retention and store it.
 
 use api_common::context::Context;
 use api_common::error::{HttpError, HttpResult};
@@ -16,9 +16,7 @@ const PROPOSAL_BYTES_MAX: usize = 1000;
 
 /// `GET /trefoil/api/v1/retention`
 pub async fn get(_: Administrator, State(context): State<Context>, params: Params) -> HttpResult {
-    let proposed = proposal(params.get("retention"))
-        .map_err(|reason| HttpError::bad_request(format!("invalid retention: {reason}")))?;
-    let missing = || HttpError::new(StatusCode::NOT_FOUND, "this server has no retention");
+    let proposed = proposal(params.get("retention")).map_err(|reason| invalid(&reason))?;
     let reporter = context.services().retention.as_ref().ok_or_else(missing)?;
     // For a proposed retention, flush first, because recently imported old rows are not in a block yet. The
     // next retention run would skip them, but the new retention would affect them later.
@@ -30,6 +28,25 @@ pub async fn get(_: Administrator, State(context): State<Context>, params: Param
             .push(format!("Data of the last hours may be missing, because the flush has failed: {error}"));
     }
     Ok(Json(report).into_response())
+}
+
+/// `PUT /trefoil/api/v1/retention`
+pub async fn put(_: Administrator, State(context): State<Context>, params: Params) -> HttpResult {
+    let proposed = proposal(params.get("retention")).map_err(|reason| invalid(&reason))?;
+    if !proposed.is_set() {
+        return Err(HttpError::bad_request("the parameter retention is missing; `forever` keeps all data"));
+    }
+    let reporter = context.services().retention.as_ref().ok_or_else(missing)?;
+    reporter.store(&proposed).await?;
+    Ok(StatusCode::NO_CONTENT.into_response())
+}
+
+fn invalid(reason: &Error) -> HttpError {
+    HttpError::bad_request(format!("invalid retention: {reason}"))
+}
+
+fn missing() -> HttpError {
+    HttpError::new(StatusCode::NOT_FOUND, "this server has no retention")
 }
 
 /// Reads `text` as the value of the key `retention` in YAML.

@@ -1,16 +1,30 @@
 //! The retention report: which data is kept, how much space it takes, and what the next retention run deletes.
 
+use config::Config;
 use config::retention::Retention;
 use model::BoxFuture;
 use serde::Serialize;
+use std::sync::Arc;
 
-/// Makes reports on retention.
+/// Makes reports on retention, and changes the stored one.
 pub trait ReportRetention: Send + Sync {
     /// Builds a report for the current settings, overridden by the values set in `proposed`. Changes nothing.
     ///
     /// # Errors
     /// The bucket is unreachable, or too many reports are queued.
     fn report<'a>(&'a self, proposed: &'a Retention) -> BoxFuture<'a, base::Result<RetentionReport>>;
+
+    /// Stores the values set in `proposed` as the retention of the installation.
+    ///
+    /// # Errors
+    /// The server's file names a retention, its disk is not confirmed, or the bucket is unreachable.
+    fn store<'a>(&'a self, proposed: &'a Retention) -> BoxFuture<'a, base::Result<()>>;
+
+    /// The configuration with the retention in force, which may be the stored one.
+    fn config(&self) -> Arc<Config>;
+
+    /// Bytes that the stored data may grow by before `retention.total` deletes some; `None` without that limit.
+    fn room_bytes(&self) -> Option<u64>;
 }
 
 /// The retention of all tenants.
@@ -21,6 +35,12 @@ pub struct RetentionReport {
     /// Space that retention keeps free on the block disk, or 0 if disabled. Data deleted to free this space is not included in
     /// [`SignalRetention::expired`].
     pub free_space_bytes: u64,
+    /// Limit on the size of all signals together, or 0 if there is none.
+    pub total_bytes: u64,
+    /// Whether that limit is the one that the first start has stored.
+    pub is_total_default: bool,
+    /// Whether the server's file names the retention, so that none can be stored.
+    pub is_set_by_file: bool,
     /// Number of tenants for which the runtime file has other rules.
     pub tenants_with_overrides: usize,
     /// Interval between retention runs.

@@ -1,7 +1,7 @@
 //! Decides whether a disk needs a warning, and composes the warning's text.
 
 use api::cluster::DiskWarning;
-use base::unit::{DAY_NS, HOUR_NS};
+use base::unit::{ByteSize, DAY_NS, HOUR_NS};
 use store::{Disk, DiskKind};
 
 /// The warning starts this long before the disk is estimated to be full.
@@ -18,7 +18,7 @@ const HYSTERESIS_SHARE: u8 = 4;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Severity {
-    /// The disk will be full soon, or has little space.
+    /// The disk will be full soon or has little space, or the default limit deletes data soon.
     Warning,
     /// Pushes are rejected.
     Critical,
@@ -33,7 +33,8 @@ pub fn severity(disk: &Disk, was_warned: bool) -> Option<Severity> {
         notice_ns += notice_ns / i64::from(HYSTERESIS_SHARE);
         low_bytes += low_bytes / u64::from(HYSTERESIS_SHARE);
     }
-    let is_near = disk.full_in_ns.is_some_and(|left_ns| left_ns <= notice_ns);
+    let is_near =
+        [disk.full_in_ns, disk.limit_in_ns].into_iter().flatten().any(|left_ns| left_ns <= notice_ns);
     if disk.is_full {
         Some(Severity::Critical)
     } else {
@@ -57,11 +58,15 @@ fn low_bytes(disk: &Disk) -> u64 {
 /// Composes the warning for `disk`. The text contains no paths, because any member of the operator's tenant
 /// can read it.
 pub fn warning(disk: &Disk) -> DiskWarning {
+    let lacks_space = disk.is_full || disk.full_in_ns.is_some() || disk.usable_bytes < low_bytes(disk);
+    if let Some(left_ns) = disk.limit_in_ns.filter(|_| !lacks_space) {
+        return limit_warning(ByteSize(disk.default_limit_bytes), left_ns);
+    }
     let (name, fix) = match (disk.kind, disk.kept_free_bytes) {
         (DiskKind::Blocks, 0) => (
             "The disk of the stored data",
-            "Enlarge the disk, or keep less: set a shorter retention, or retention.free_space. Both apply without a \
-             restart.",
+            "Enlarge the disk, or keep less: set a shorter retention or a lower retention.total. Both apply without \
+             a restart.",
         ),
         (DiskKind::Blocks, _) => (
             "The disk of the stored data",
@@ -82,6 +87,18 @@ pub fn warning(disk: &Disk) -> DiskWarning {
     let free = bytes_text(disk.space.free_bytes);
     let total = bytes_text(disk.space.total_bytes);
     DiskWarning { problem: format!("{name} {state}: {free} of {total} are free."), fix: fix.to_owned() }
+}
+
+fn limit_warning(limit: ByteSize, left_ns: i64) -> DiskWarning {
+    let state = match left_ns {
+        0 => format!("is at or near its default limit of {limit}"),
+        _ => format!("will reach its default limit of {limit} in {}", time_text(left_ns)),
+    };
+    DiskWarning {
+        problem: format!("The stored data {state}, beyond which the oldest days are deleted."),
+        fix: "Store this or another retention on the page Server → Retention, or with `trefoil retention set`. That ends the warning."
+            .to_owned(),
+    }
 }
 
 fn time_text(duration_ns: i64) -> String {

@@ -117,8 +117,11 @@ fn differences(groups: &[Group], entries_of: impl Fn(&RetentionSettings) -> Vec<
 }
 
 fn size_entries(settings: &RetentionSettings) -> Vec<Entry> {
-    let sizes =
-        SIZE_KEYS.into_iter().zip(settings.size_bytes).chain([("retention_free_space", settings.free_bytes)]);
+    let of_all = [
+        ("retention_free_space", settings.free_bytes),
+        ("retention.total", settings.total_bytes.unwrap_or(0)),
+    ];
+    let sizes = SIZE_KEYS.into_iter().zip(settings.size_bytes).chain(of_all);
     let entry = |(key, bytes): (&'static str, u64)| {
         let shown = if bytes == 0 { "off".to_owned() } else { ByteSize(bytes).to_string() };
         Entry { key, identity: bytes.to_string(), shown }

@@ -22,6 +22,9 @@ pub struct RetentionSettings {
     /// Maximum sizes in the order of [`Signal::ALL`]; 0 for no limit.
     pub size_bytes: [u64; 3],
     pub(super) free_bytes: u64,
+    /// `retention.total`. It is left out if there is none, so that the previous release can read the settings.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) total_bytes: Option<u64>,
     pub defaults: TenantRetention,
     /// The tenants that differ from `defaults`.
     pub overrides: BTreeMap<String, TenantRetention>,
@@ -53,6 +56,7 @@ impl RetentionSettings {
         Self {
             size_bytes: compactor.retention_sizes().map(|size| if is_enabled { size.0 } else { 0 }),
             free_bytes: compactor.retention_free_space.0,
+            total_bytes: config.retention.total.map(|size| size.0).filter(|bytes| *bytes > 0),
             defaults: TenantRetention::new(&config.limits_config, is_enabled),
             overrides: BTreeMap::new(),
         }
@@ -71,15 +75,29 @@ impl RetentionSettings {
         self.overrides.get(tenant).unwrap_or(&self.defaults)
     }
 
+    /// Whether these settings keep some data that `other` would delete.
+    pub fn holds_back(&self, other: &Self) -> bool {
+        let is_larger = |own: u64, other: u64| other > 0 && (own == 0 || own > other);
+        let keeps_more =
+            self.size_bytes.into_iter().zip(other.size_bytes).any(|(own, other)| is_larger(own, other))
+                || is_larger(self.total_bytes.unwrap_or(0), other.total_bytes.unwrap_or(0))
+                || self.free_bytes < other.free_bytes;
+        let mut tenants = self.overrides.keys().chain(other.overrides.keys());
+        keeps_more
+            || self.defaults.holds_back(&other.defaults)
+            || tenants.any(|tenant| self.of(tenant).holds_back(other.of(tenant)))
+    }
+
     /// Returns size limits that delete only data that both `limits` and these settings would delete.
     pub(super) fn extend_sizes(&self, limits: SizeLimits) -> SizeLimits {
         let own = PerSignal::from(self.size_bytes);
-        let largest = |signal: Signal| match (limits.block_bytes[signal], own[signal]) {
+        let largest = |one: u64, other: u64| match (one, other) {
             (0, _) | (_, 0) => 0,
             (one, other) => u64::max(one, other),
         };
         SizeLimits {
-            block_bytes: PerSignal::new(largest),
+            block_bytes: PerSignal::new(|signal| largest(limits.block_bytes[signal], own[signal])),
+            total_bytes: largest(limits.total_bytes, self.total_bytes.unwrap_or(0)),
             free_bytes: limits.free_bytes.min(self.free_bytes),
             ..limits
         }
@@ -106,6 +124,25 @@ impl TenantRetention {
             label_aggregation: limits.label_aggregation.clone(),
             trace_sampling: (!after.is_zero()).then(|| (after, (share * MILLION).round() as u32)),
         }
+    }
+
+    /// Whether [`TenantRetention::extend`] changes the limits that `other` stands for.
+    fn holds_back(&self, other: &Self) -> bool {
+        let [retention_period, compactor_blocks_retention_period, block_retention] = other.periods;
+        let (trace_sampling_after, millionths) = other.trace_sampling.unwrap_or_default();
+        let mut limits = Limits {
+            retention_period,
+            compactor_blocks_retention_period,
+            block_retention,
+            retention_stream: other.streams.clone(),
+            downsampling: other.downsampling.clone(),
+            label_aggregation: other.label_aggregation.clone(),
+            trace_sampling_after,
+            trace_sampling_share: f64::from(millionths) / MILLION,
+            ..Limits::default()
+        };
+        self.extend(&mut limits);
+        Self::new(&limits, true) != *other
     }
 
     /// Relaxes `limits` so that they delete only data that this retention would also delete.

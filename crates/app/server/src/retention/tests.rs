@@ -194,6 +194,40 @@ fn the_longest_period_holds_and_the_note_has_the_values_and_the_nodes() {
 }
 
 #[test]
+fn the_retention_of_the_bucket_limits_a_node_only_where_it_keeps_more() {
+    for (stored_days, own_days, kept_days) in [(0, 1, 0), (30, 3, 30), (30, 30, 30), (3, 30, 30), (3, 0, 0)] {
+        let own = Node::keeping(own_days);
+        let stored = Node::keeping(stored_days).settings();
+        assert_eq!(stored.holds_back(&own.settings()), kept_days != own_days, "{stored_days} {own_days}");
+        let agreed = own.among(Some(&[]));
+        agreed.set_ceiling(Some(stored));
+        let enforced = own.enforced("team");
+        let limits = agreed.limits(Arc::new(move |_| enforced.clone()))(&Tenant::new("team").unwrap());
+        assert_eq!(limits.retention_period, Period(kept_days * DAY_NS));
+    }
+    let mut own = Node::keeping(0);
+    own.config.retention.total = Some(ByteSize(1000));
+    assert!(RetentionSettings::default().holds_back(&own.settings()));
+    let agreed = own.among(Some(&[]));
+    agreed.set_ceiling(Some(RetentionSettings::default()));
+    assert_eq!(agreed.size_limits(Arc::new(move || SizeLimits::of(&own.config)))().total_bytes, 0);
+}
+
+#[test]
+fn a_first_start_limits_the_size_on_a_disk_unless_the_file_states_a_period() {
+    let space = |free_bytes| Some(base::disk::DiskSpace { free_bytes, total_bytes: 1 << 40 });
+    let mut config = Config::default();
+    let total = |config: &Config, space| Setting::of_first_start(config, space).value.total;
+    assert_eq!(total(&config, space(60 << 20)), Some(ByteSize(40 << 20)));
+    assert_eq!(total(&config, space(101 << 30)), Some(ByteSize(80 << 30)));
+    assert_eq!(total(&config, None), None);
+    config.limits_config.retention_period = Period(DAY_NS);
+    assert_eq!(total(&config, space(60 << 20)), None);
+    let applied = Setting::of_first_start(&config, None).applied_to(&config);
+    assert_eq!(RetentionSettings::new(&applied).defaults.periods[0], Period(DAY_NS));
+}
+
+#[test]
 fn unknown_settings_keep_everything() {
     let own = Node::keeping(3);
     let older = PeerRetention { settings: None, ..own.as_peer("b") };

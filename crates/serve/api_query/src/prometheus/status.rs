@@ -33,7 +33,7 @@ pub async fn runtime_info(
     let start_ns = context.process().start_ns;
     let reload = context.services().lifecycle.as_ref().map(|lifecycle| lifecycle.last_reload());
     let (is_successful, reload_ns) = reload.unwrap_or((true, start_ns));
-    let config = context.reloaded_config();
+    let config = context.retention_config();
     let retention = config.limits_config.compactor_blocks_retention_period;
     let size = config.compactor.blocks_retention_size;
     let limits =

@@ -28,6 +28,18 @@ fn a_warning_begins_a_week_ahead_and_does_not_flap() {
 }
 
 #[test]
+fn the_default_limit_warns_a_week_ahead_and_while_it_deletes() {
+    let in_days = |days: i64| Disk {
+        default_limit_bytes: 800 << 30,
+        limit_in_ns: Some(days * DAY_NS),
+        ..disk(1000, 500, 500)
+    };
+    assert_eq!([0, 7, 9].map(in_days).map(warns), [[true, true], [true, true], [false, false]]);
+    assert!(warning(&in_days(7)).problem.contains("will reach its default limit of 800GB in about 7 days"));
+    assert!(warning(&Disk { is_full: true, ..in_days(0) }).problem.contains("is full"));
+}
+
+#[test]
 fn little_space_warns_without_an_estimate() {
     assert_eq!(warns(disk(1000, 910, 90)), [true, true]);
     assert_eq!(warns(disk(1000, 890, 110)), [false, true]);
