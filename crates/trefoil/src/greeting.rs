@@ -3,6 +3,7 @@
 
 use crate::output;
 use crate::terminal::{Colors, ProgressBar, bytes_text};
+use base::unit::ByteSize;
 use server::{FirstAdmin, FirstAdminOffer, RunningServer, StartupProgress};
 use std::io::Write as _;
 use std::net::SocketAddr;
@@ -17,6 +18,8 @@ pub struct Greeting {
     /// Name and address of the other ports.
     other_ports: Vec<(&'static str, SocketAddr)>,
     data: PathBuf,
+    /// The limit on the size of all stored data.
+    size_limit: Option<ByteSize>,
     /// Log files of the demo. `None` without the demo.
     followed_files: Option<Vec<PathBuf>>,
     /// `None` if the server needs no administrator.
@@ -49,6 +52,7 @@ impl Greeting {
             url: format!("{}{}", http.local_url(), http.path_prefix()),
             other_ports: http.addresses().into_iter().filter(|(name, _)| *name != "http").collect(),
             data: std::fs::canonicalize(data).unwrap_or_else(|_| data.to_owned()),
+            size_limit: server.size_limit(),
             followed_files: None,
             first_admin: server.first_admin(),
             is_default: false,
@@ -114,6 +118,11 @@ impl Greeting {
         ];
         lines.extend(self.other_ports.iter().map(|(name, address)| format!("  {name:<11} {address}")));
         lines.push(format!("  data        {}", self.data.display()));
+        if let Some(limit) = self.size_limit {
+            lines.push(format!(
+                "  retention   up to {limit}, then the oldest days are deleted; see Server → Retention"
+            ));
+        }
         lines.extend(build_warning().map(|warning| format!("  build       {}", colors.warning(warning))));
         let queries: &[&str] = match &self.followed_files {
             Some(files) => {

@@ -63,11 +63,18 @@ pub struct TenantPlan {
     pub expired: Amount,
     /// First and last time of the pending data.
     pub range_ns: Option<(i64, i64)>,
+    /// Bytes that the server can store for all tenants before it deletes data; `None` if it has no such limit.
+    pub room_bytes: Option<u64>,
 }
 
 impl TenantPlan {
     pub(crate) fn new(target: &Target) -> Self {
-        Self { source: target.source.clone(), name: target.name.clone(), ..Self::default() }
+        Self {
+            source: target.source.clone(),
+            name: target.name.clone(),
+            room_bytes: target.room_bytes,
+            ..Self::default()
+        }
     }
 
     /// Extends the time range.

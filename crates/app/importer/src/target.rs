@@ -46,4 +46,6 @@ pub struct Target {
     pub retention: Retention,
     /// Labels from which the server takes a missing `service_name`.
     pub service_labels: Vec<String>,
+    /// Bytes that the server can store for all tenants before it deletes data; `None` if it has no such limit.
+    pub room_bytes: Option<u64>,
 }

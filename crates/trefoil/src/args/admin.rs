@@ -162,6 +162,26 @@ pub enum PinsCommand {
     },
 }
 
+/// `trefoil retention`
+#[derive(Clone, Debug, Subcommand)]
+pub enum RetentionCommand {
+    /// Store a retention after a preview of its deletions: `trefoil retention set '{logs: 30d, total: 200GB}'`
+    Set(Box<SetRetentionOptions>),
+}
+
+/// `trefoil retention set`
+#[derive(Clone, Debug, ClapArgs)]
+pub struct SetRetentionOptions {
+    /// A value of the key `retention`; the limits that it does not name stay
+    pub value: String,
+    #[command(flatten)]
+    #[allow(missing_docs)]
+    pub approval: ApprovalOptions,
+    #[command(flatten)]
+    #[allow(missing_docs)]
+    pub connection: ConnectionOptions,
+}
+
 /// `trefoil sessions`
 #[derive(Debug, Subcommand)]
 pub enum SessionsCommand {

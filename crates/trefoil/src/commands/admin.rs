@@ -6,9 +6,11 @@ mod ingest_rules;
 mod person;
 mod pins;
 mod remains;
+mod retention;
 mod sessions;
 
 pub use flush::flush_installation;
+pub use retention::set_retention;
 
 use super::client::{Client, Rejection, refusal};
 use crate::args::admin::{AdminCommand, ApprovalOptions};

@@ -224,6 +224,11 @@ fn check_config(options: &CheckOptions, suggested: Product, file: &Value) -> Res
         Ok(loaded) => {
             print_derived_limits(&loaded);
             print_storage(&loaded.config);
+            if !loaded.names_retention {
+                println!(
+                    "A retention that the installation has stored applies instead; see Server → Retention in the UI."
+                );
+            }
             check_rule_files(&loaded.config)?;
             print_missing_receivers(&loaded.config);
         }

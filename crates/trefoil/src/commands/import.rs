@@ -22,8 +22,8 @@ use anyhow::{Result, anyhow, bail};
 use base::unit::MS_NS;
 use destination::{Destination, UnstoredSamples, push_samples};
 use futures_util::{StreamExt as _, stream};
-use importer::metric_files::Source;
-use importer::samples::{Batch, KeptSamples, ReadOptions, ReadSummary, read_all};
+use importer::metric_files::{Source, SourceKind};
+use importer::samples::{Batch, KeptSamples, Position, ReadOptions, ReadSummary, read_all};
 use model::Labels;
 use positions::Positions;
 use std::time::{Duration, Instant};
@@ -37,6 +37,9 @@ const QUEUED_BATCHES_MAX: usize = 8;
 
 /// Interval at which the import's progress is saved.
 const SAVE_INTERVAL: Duration = Duration::from_secs(2);
+
+/// Assumed compression of samples whose source has little or none.
+const PLAIN_BYTES_PER_STORED_BYTE: u64 = 10;
 
 /// Maximum number of distinct rejection reasons to keep.
 const REFUSALS_MAX: usize = 5;
@@ -95,6 +98,13 @@ async fn import_metrics(options: &ImportOptions) -> Result<()> {
     let filter = format!("{from_ms} {to_ms} {:016x}", model::stream::fingerprint(kept.settings.as_bytes()));
     let mut positions = Positions::open(&target, &filter, options.again);
     let starts: Vec<_> = sources.iter().map(|source| positions.get(source)).collect();
+    if let Some(room_bytes) = destination.room_bytes {
+        super::retention::check_fit(
+            "the data to import takes about",
+            pending_bytes(&sources, &starts),
+            room_bytes,
+        )?;
+    }
     let (sender, batches) = mpsc::channel(QUEUED_BATCHES_MAX);
     let (result_sender, result) = oneshot::channel();
     let started = Instant::now();
@@ -116,6 +126,22 @@ async fn import_metrics(options: &ImportOptions) -> Result<()> {
         );
     }
     Ok(())
+}
+
+/// Estimates the stored size of the `sources` that no earlier run has begun.
+fn pending_bytes(sources: &[Source], starts: &[Position]) -> u64 {
+    let stored_bytes = |source: &Source| match source.kind {
+        SourceKind::Block | SourceKind::VictoriaNative => source.bytes,
+        SourceKind::Log { .. } | SourceKind::Text | SourceKind::VictoriaJson => {
+            source.bytes / PLAIN_BYTES_PER_STORED_BYTE
+        }
+    };
+    sources
+        .iter()
+        .zip(starts)
+        .filter(|(_, start)| start.offset == 0)
+        .map(|(source, _)| stored_bytes(source))
+        .sum()
 }
 
 /// First and last time in Unix milliseconds.

@@ -7,6 +7,7 @@ fn greeting(files: Option<Vec<PathBuf>>) -> Greeting {
         url: "http://127.0.0.1:3200".to_owned(),
         other_ports: vec![("otlp-grpc", ([127, 0, 0, 1], 4317).into())],
         data: "/data".into(),
+        size_limit: Some(ByteSize(40 << 30)),
         followed_files: files,
         first_admin: None,
         is_default: false,

@@ -92,7 +92,8 @@ fn changes(folder: &Path) -> Vec<Vec<(&'static str, Value)>> {
     let overrides = json!({"overrides": {"fake": {"max_line_size": "1KB"}}});
     vec![
         vec![("retention", json!({"logs": "9d or 1GB", "traces": "5d"}))],
-        vec![enabled.clone()],
+        // A new installation applies the period of the base keys unless the file says otherwise.
+        vec![("compactor.retention_enabled", json!(false))],
         vec![("compactor.logs_retention_size", json!("1GB")), enabled.clone()],
         vec![("compactor.blocks_retention_size", json!("2GB")), enabled.clone()],
         vec![("compactor.traces_retention_size", json!("3GB")), enabled.clone()],
@@ -376,6 +377,45 @@ async fn a_new_retention_waits_for_a_round_and_then_deletes_what_its_preview_has
     }
     let invalid = request(&server, Method::GET, "/trefoil/api/v1/retention?retention=6m");
     assert_eq!(status(invalid).await, 400);
+}
+
+/// The report on retention, once the server has read its record and applies a limit on all signals.
+async fn report_with_total(server: &Server) -> Value {
+    wait_for("the total limit", async || {
+        let report = json(request(server, Method::GET, "/trefoil/api/v1/retention")).await;
+        Some(report).filter(|report| report["total_bytes"].as_u64() > Some(0))
+    })
+    .await
+}
+
+#[tokio::test]
+async fn a_stored_retention_outlasts_a_restart_and_yields_to_the_file() {
+    let clock = TestClock::start();
+    let mut server = Server::unconfigured();
+    let keys = [("trefoil.audit_tenant", json!("")), ("limits_config", json!({"max_query_length": "0s"}))];
+    configure(&server, &keys);
+    server.start().await;
+    let first = report_with_total(&server).await;
+    assert_eq!(first["is_total_default"], true, "{first}");
+    for age_days in [40, 2] {
+        let post = request(&server, Method::POST, "/loki/api/v1/push").header("x-trefoil-backfill", "true");
+        assert_eq!(text(push(post, now_ns() - age_days * DAY_NS, "an order")).await, "");
+        server.flush().await;
+    }
+    let store = |server: &Server| request(server, Method::PUT, "/trefoil/api/v1/retention?retention=30d");
+    assert_eq!(status(store(&server)).await, 204);
+
+    server.terminate().await;
+    server.start().await;
+    let stored = report_with_total(&server).await;
+    assert!(stored["total_bytes"] == first["total_bytes"] && stored["is_total_default"] == false, "{stored}");
+    clock.advance_in_steps(12 * MINUTE, MINUTE).await;
+    wait_for_value("the deletion", 1, async || stored_lines(&server).await).await;
+
+    configure(&server, &[&keys[..], &[("retention", json!("90d"))]].concat());
+    let read = async || retention_of_logs(&server, "").await["retention"].clone();
+    wait_for_value("the retention of the file", json!("90d"), read).await;
+    assert_eq!(status(store(&server)).await, 409);
 }
 
 #[tokio::test]

@@ -1,7 +1,8 @@
-<!-- The retention of each signal, the space that it takes, and the data that the next run deletes, also for a proposed value. -->
+<!-- The retention of each signal, the space that it takes, and the data that the next run deletes, also for a value to store. -->
 <script lang="ts">
+  import { asApiError } from '../../api/client'
   import { query as ask } from '../../api/query.svelte'
-  import { fetchRetention } from '../../api/retention'
+  import { fetchRetention, storeRetention } from '../../api/retention'
   import ConfigText from '../../components/ConfigText.svelte'
   import EmptyState from '../../components/EmptyState.svelte'
   import { route } from '../../state/route.svelte'
@@ -10,6 +11,7 @@
 
   let typed = $state('')
   let proposed = $state('')
+  let failure = $state('')
 
   // The answer keeps its question, because it stays while the next one is awaited.
   const report = ask((signal) => {
@@ -23,8 +25,26 @@
 
   function preview(event: SubmitEvent): void {
     event.preventDefault()
+    failure = ''
     if (proposed === typed.trim()) report.again()
     proposed = typed.trim()
+  }
+
+  /** A limit in the units of the key `retention`, so that the page repeats what was typed. */
+  function limitText(bytes: number): string {
+    const fits = ([, shift]: [string, number]) => bytes % 2 ** shift === 0
+    const [unit, shift] = Object.entries({ TB: 40, GB: 30, MB: 20, KB: 10 }).find(fits) ?? ['B', 0]
+    return `${bytes / 2 ** shift}${unit}`
+  }
+
+  async function store(value: string): Promise<void> {
+    try {
+      await storeRetention(value)
+      typed = ''
+      proposed = ''
+    } catch (error) {
+      failure = asApiError(error).message
+    }
   }
 </script>
 
@@ -41,6 +61,17 @@
   <p class="callout" data-tone="error" role="alert">{report.error.message}</p>
 {:else if report.data}
   {const { value, signals, free_space_bytes, tenants_with_overrides, interval_seconds, notes } = $derived(report.data)}
+  {const { total_bytes, is_total_default, is_set_by_file } = $derived(report.data)}
+  {#if total_bytes > 0}
+    <p>
+      All data together may take <strong>{limitText(total_bytes)}</strong>. Beyond that, the oldest days are deleted,
+      except for pinned data.
+      {#if is_total_default}
+        The first start has chosen this limit from the free disk space. To confirm or change it, preview and store
+        <code>{`{total: ${limitText(total_bytes)}}`}</code>.
+      {/if}
+    </p>
+  {/if}
   <section class="card">
     <h2 class="card-heading">{value ? 'Would be kept' : 'Kept'}</h2>
     <table class="data">
@@ -109,9 +140,15 @@
     {/if}
   </p>
 
-  {#if value}
-    <p>To apply it, set this key in the configuration file. The server follows the file without a restart.</p>
+  {#if value && is_set_by_file}
+    <p>The configuration file names a retention, so set this key there. The server follows it without a restart.</p>
     <ConfigText text="retention: {value}" />
+  {:else if value}
+    <p class="row wrap">
+      <button class="button" disabled={report.loading} onclick={() => store(value)}>Store this retention</button>
+      <span class="dim">Deleted data cannot be brought back.</span>
+    </p>
+    {#if failure}<p class="callout" data-tone="error" role="alert">{failure}</p>{/if}
   {/if}
 {/if}
 

@@ -23,6 +23,7 @@ struct Description {
     retention_stream: Vec<StreamRetention>,
     discover_service_name: Vec<String>,
     notes: Vec<String>,
+    room_bytes: Option<u64>,
 }
 
 /// A tenant of the bucket that is imported into a tenant of the server.
@@ -96,6 +97,7 @@ pub async fn find(context: &Context, source: &str) -> Result<Option<Arc<Target>>
         oldest_ns,
         retention,
         service_labels,
+        room_bytes: description.room_bytes,
     })))
 }
 

@@ -33,6 +33,8 @@ pub struct Destination {
     #[serde(default)]
     pinned_ranges_ms: Vec<(i64, i64)>,
     warning: Option<String>,
+    /// Bytes that the server can store before it deletes data; `None` if it has no such limit.
+    pub room_bytes: Option<u64>,
 }
 
 impl Destination {

@@ -3,6 +3,7 @@
 use super::positions::state_directory;
 use crate::args::ImportOptions;
 use crate::commands::client::Client;
+use crate::commands::retention::check_fit;
 use crate::commands::time::parse_time;
 use crate::commands::upload::stop_signal;
 use crate::output::visible;
@@ -56,6 +57,13 @@ pub async fn run(args: &ImportOptions, location: &str) -> Result<()> {
             "{} more problems are not shown",
             grouped(problems.count - problems.texts.len() as u64)
         ));
+    }
+    if let Some(room_bytes) = import.plan.tenants.iter().find_map(|tenant| tenant.room_bytes) {
+        check_fit(
+            "the data to import takes",
+            import.plan.total(|tenant| tenant.pending).stored_bytes,
+            room_bytes,
+        )?;
     }
     if args.plan {
         return Ok(());

@@ -71,6 +71,8 @@ async fn a_server_warns_days_ahead_also_after_a_restart_until_retention_suffices
     let clock = TestClock::start();
     let disk = Tmpfs::mount(12).expect("mounting a small disk needs root");
     let mut server = server_on(&disk);
+    // With the default limit, the disk would never be full.
+    server.change_config(|config| config["compactor"] = json!({"retention_enabled": false}));
     server.start().await;
     for hour in 0..8 {
         if hour < 4 {
