@@ -153,6 +153,17 @@ impl Delivery<'_> {
         message
     }
 
+    /// Rewrites OTLP metrics in JSON, and logs the points that are left out, because Kafka takes no answer to their sender.
+    fn valid_points(&self, json: &[u8]) -> Result<Vec<u8>, WireError> {
+        let mut points = json_to_proto::PointCounts::default();
+        let request = json_to_proto::counted_metrics(json, &mut points)?;
+        if let Some(error) = &points.invalid.first_error {
+            let count = points.invalid.count;
+            tracing::warn!(topic = self.topic, count, %error, "invalid data points of a record are left out; fix the sender");
+        }
+        Ok(request)
+    }
+
     /// Converts one record to its part of the message. Where parts can be merged, the result is an
     /// uncompressed protobuf request, and OTLP log records without a time get that of the Kafka record.
     fn part(&self, record: &Record) -> Result<Bytes, PushError> {
@@ -160,7 +171,7 @@ impl Delivery<'_> {
         let part: Bytes = match (self.encoding, self.signal) {
             (encoding, signal) if !Self::can_merge(encoding, signal) => return Ok(value.clone()),
             (Encoding::OtlpJson, Signal::Line) => json_to_proto::logs(value)?.into(),
-            (Encoding::OtlpJson, Signal::Sample) => json_to_proto::metrics(value)?.into(),
+            (Encoding::OtlpJson, Signal::Sample) => self.valid_points(value)?.into(),
             // A value that does not look like plain protobuf is assumed to be compressed with snappy.
             (Encoding::Loki | Encoding::Prometheus, _) if check_request(value).is_err() => {
                 unpack(Some(Compression::Snappy), value, MESSAGE_BYTES_MAX)?

@@ -4,7 +4,7 @@
 //! Static tables of `Field`s describe the OTLP messages. `put_fields` looks up each JSON member in the table
 //! of its message, and writes it with that field's number and type. Unknown members are skipped.
 
-use crate::error::WireError;
+use crate::error::{InvalidItems, WireError};
 use crate::go_json::Reader;
 use crate::otlp::json::{id, number, severity};
 use crate::otlp::metrics::json::temporality;
@@ -177,13 +177,31 @@ pub(super) static ANY_VALUE: [Field; 7] = [
     Field("bytesValue", 7, Base64),
 ];
 
-/// Rewrites a request.
+/// The data points of a rewritten request.
+#[derive(Debug, Default)]
+pub struct PointCounts {
+    /// Number of points that were rewritten.
+    pub valid: u64,
+    /// Points that were left out, because they cannot be decoded.
+    pub invalid: InvalidItems,
+}
+
+/// Rewrites a request, without the data points that cannot be decoded.
 ///
 /// # Errors
-/// The errors of [`super::json::metrics`].
+/// The errors of [`super::json::metrics`], and that of the first point if none is valid.
 pub fn metrics(body: &[u8]) -> Result<Vec<u8>, WireError> {
+    counted_metrics(body, &mut PointCounts::default())
+}
+
+/// Like [`metrics`], and counts the data points in `points`.
+///
+/// # Errors
+/// The errors of [`metrics`].
+pub fn counted_metrics(body: &[u8], points: &mut PointCounts) -> Result<Vec<u8>, WireError> {
     let mut out = Vec::new();
-    put_fields(&mut out, &mut Reader::new(body), &REQUEST, 0)?;
+    put_fields(&mut out, &mut Reader::new(body), &REQUEST, 0, points)?;
+    points.invalid.finish(points.valid > 0)?;
     Ok(out)
 }
 
@@ -193,7 +211,7 @@ pub fn metrics(body: &[u8]) -> Result<Vec<u8>, WireError> {
 /// The errors of [`crate::otlp::json::logs`].
 pub fn logs(body: &[u8]) -> Result<Vec<u8>, WireError> {
     let mut out = Vec::new();
-    put_fields(&mut out, &mut Reader::new(body), &LOGS_REQUEST, 0)?;
+    put_fields(&mut out, &mut Reader::new(body), &LOGS_REQUEST, 0, &mut PointCounts::default())?;
     Ok(out)
 }
 
@@ -203,15 +221,17 @@ fn put_fields(
     reader: &mut Reader<'_>,
     fields: &'static [Field],
     depth: usize,
+    points: &mut PointCounts,
 ) -> Result<(), WireError> {
     // Only log records and exemplars have a trace ID. In these messages, an invalid value becomes an
     // attribute instead of an error.
     let attributes = fields.iter().find(|field| matches!(field.0, "attributes" | "filteredAttributes"));
     let has_ids = fields.iter().any(|field| matches!(field.2, TraceId));
-    let put = |out: &mut Vec<u8>, reader: &mut Reader<'_>, field, depth| match attributes.filter(|_| has_ids)
-    {
-        Some(attributes) => put_field_or_attribute(out, reader, (field, attributes), depth),
-        None => put_field(out, reader, field, depth),
+    let attributes = attributes.filter(|_| has_ids);
+    let mut put = |out: &mut Vec<u8>, reader: &mut Reader<'_>, field: &Field| match attributes {
+        Some(attributes) => put_field_or_attribute(out, reader, (field, attributes), depth, points),
+        None if field.0 == "dataPoints" => put_point(out, reader, field, points),
+        None => put_field(out, reader, field, depth, points),
     };
     while let Some(name) = reader.next_field()? {
         match (fields.iter().find(|field| is_name(field.0, &name)), reader.peek_token()) {
@@ -224,11 +244,25 @@ fn put_fields(
             (None, _) | (_, b'n') => drop(reader.skip()?),
             (Some(field), b'[') => {
                 while reader.next_element()? {
-                    put(out, reader, field, depth)?;
+                    put(out, reader, field)?;
                 }
             }
-            (Some(field), _) => put(out, reader, field, depth)?,
+            (Some(field), _) => put(out, reader, field)?,
         }
+    }
+    Ok(())
+}
+
+/// Appends a data point, or counts it as invalid.
+fn put_point(
+    out: &mut Vec<u8>,
+    reader: &mut Reader<'_>,
+    field: &Field,
+    points: &mut PointCounts,
+) -> Result<(), WireError> {
+    let written = reader.attempt(|reader| put_field(out, reader, field, 0, points))?;
+    if points.invalid.check(written)?.is_some() {
+        points.valid += 1;
     }
     Ok(())
 }
@@ -240,8 +274,10 @@ fn put_field_or_attribute(
     reader: &mut Reader<'_>,
     (field, attributes): (&Field, &Field),
     depth: usize,
+    points: &mut PointCounts,
 ) -> Result<(), WireError> {
-    let Err((_, json)) = reader.attempt_or_text(|reader| put_field(out, reader, field, depth))? else {
+    let Err((_, json)) = reader.attempt_or_text(|reader| put_field(out, reader, field, depth, points))?
+    else {
         return Ok(());
     };
     // Use the attribute names under which the server keeps invalid IDs.
@@ -274,6 +310,7 @@ fn put_field(
     reader: &mut Reader<'_>,
     field: &Field,
     depth: usize,
+    points: &mut PointCounts,
 ) -> Result<(), WireError> {
     let Field(_, field_number, kind) = field;
     let mut nested = Vec::new();
@@ -286,12 +323,12 @@ fn put_field(
             bytes.ok_or_else(|| reader.error("bytesValue", "illegal base64 data"))?.into()
         }
         Message(fields) => {
-            put_fields(&mut nested, reader, fields, depth)?;
+            put_fields(&mut nested, reader, fields, depth, points)?;
             nested.into()
         }
         Value if depth > DEPTH_MAX => return Err(reader.error("ReadValue", "exceeded max depth")),
         Value => {
-            put_fields(&mut nested, reader, &ANY_VALUE, depth + 1)?;
+            put_fields(&mut nested, reader, &ANY_VALUE, depth + 1, points)?;
             nested.into()
         }
         _ => return put_number(out, reader, *field_number, kind),

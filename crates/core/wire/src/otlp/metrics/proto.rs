@@ -1,7 +1,7 @@
 //! Decoder for `ExportMetricsServiceRequest` in protobuf. Texts are borrowed from the body.
 
 use crate::decode_budget::DecodeBudget;
-use crate::error::WireError;
+use crate::error::{InvalidItems, WireError};
 use crate::otlp::metrics::{
     DataPoints, ExponentialBuckets, ExponentialHistogramDataPoint, HistogramDataPoint, Metric, MetricData,
     MetricsData, NumberDataPoint, PointExemplar, PointHeader, ResourceMetrics, ScopeMetrics, Sum,
@@ -56,6 +56,7 @@ fn scope_metrics<'a>(bytes: &'a [u8], budget: &DecodeBudget) -> Result<ScopeMetr
 
 fn metric<'a>(bytes: &'a [u8], budget: &DecodeBudget) -> Result<Metric<'a>, WireError> {
     let mut out = Metric::default();
+    let invalid = &mut out.invalid_points;
     let mut fields = FieldReader::new(bytes, "Metric");
     while let Some((number, value)) = fields.next_field()? {
         match number {
@@ -63,27 +64,29 @@ fn metric<'a>(bytes: &'a [u8], budget: &DecodeBudget) -> Result<Metric<'a>, Wire
             2 => out.description = value.bytes("Description")?.into(),
             3 => out.unit = value.bytes("Unit")?.into(),
             5 => {
-                out.data =
-                    MetricData::Gauge(points(value.bytes("Gauge")?, "Gauge", budget, number_point)?.0.points);
+                out.data = MetricData::Gauge(
+                    points(value.bytes("Gauge")?, "Gauge", budget, number_point, invalid)?.0.points,
+                );
             }
             7 => {
-                let (points, is_monotonic) = points(value.bytes("Sum")?, "Sum", budget, number_point)?;
+                let (points, is_monotonic) =
+                    points(value.bytes("Sum")?, "Sum", budget, number_point, invalid)?;
                 out.data = MetricData::Sum(Sum { points, is_monotonic });
             }
             9 => {
                 out.data = MetricData::Histogram(
-                    points(value.bytes("Histogram")?, "Histogram", budget, histogram_point)?.0,
+                    points(value.bytes("Histogram")?, "Histogram", budget, histogram_point, invalid)?.0,
                 );
             }
             10 => {
                 let bytes = value.bytes("ExponentialHistogram")?;
                 out.data = MetricData::ExponentialHistogram(
-                    points(bytes, "ExponentialHistogram", budget, exponential_point)?.0,
+                    points(bytes, "ExponentialHistogram", budget, exponential_point, invalid)?.0,
                 );
             }
             11 => {
                 out.data = MetricData::Summary(
-                    points(value.bytes("Summary")?, "Summary", budget, summary_point)?.0.points,
+                    points(value.bytes("Summary")?, "Summary", budget, summary_point, invalid)?.0.points,
                 );
             }
             _ => {}
@@ -99,13 +102,18 @@ fn points<'a, P>(
     message: &'static str,
     budget: &DecodeBudget,
     point: fn(&'a [u8], &DecodeBudget) -> Result<P, WireError>,
+    invalid: &mut InvalidItems,
 ) -> Result<(DataPoints<P>, bool), WireError> {
     let mut out = DataPoints::default();
     let mut is_monotonic = false;
     let mut fields = FieldReader::new(bytes, message);
     while let Some((number, value)) = fields.next_field()? {
         match number {
-            1 => budget.push(&mut out.points, point(value.bytes("DataPoints")?, budget)?)?,
+            1 => {
+                if let Some(point) = invalid.check(point(value.bytes("DataPoints")?, budget))? {
+                    budget.push(&mut out.points, point)?;
+                }
+            }
             2 => out.temporality = value.varint("AggregationTemporality")? as i32,
             3 => is_monotonic = value.varint("IsMonotonic")? != 0,
             _ => {}

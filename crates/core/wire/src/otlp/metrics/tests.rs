@@ -396,6 +396,13 @@ fn null_is_an_absent_member_and_no_point_fails_its_request() {
     let rewritten = json_to_proto::metrics(request(valid).as_bytes()).unwrap();
     assert_eq!(values(proto::metrics(&rewritten).unwrap()), ["NaN", "5", "6", "7"]);
     let mixed = request(&format!(r#"{{"asInt": "many"}}, {valid}, {{"timeUnixNano": 1.5}}"#));
+    let mut points = json_to_proto::PointCounts::default();
+    assert_eq!(json_to_proto::counted_metrics(mixed.as_bytes(), &mut points).unwrap(), rewritten);
+    assert_eq!((points.valid, points.invalid.count), (4, 2));
+    // A gauge with an empty point, and one that ends within its value.
+    let damaged = proto::metrics(b"\x0a\x0b\x12\x09\x12\x07\x2a\x05\x0a\x00\x0a\x01\x21").unwrap();
+    assert_eq!(damaged.resources[0].scopes[0].metrics[0].invalid_points.count, 1);
+    assert_eq!(values(damaged).len(), 1);
     let metrics = json::metrics(mixed.as_bytes()).unwrap();
     let rejected = to_series(&metrics, &with_suffixes(), &mut Lines::default()).unwrap();
     assert!(rejected.count == 2 && rejected.reasons[0].contains("many"), "{rejected:?}");

@@ -41,7 +41,11 @@ pub fn of_push(push: &mut Push) -> Result<(Option<SignalRequest>, PushOutcome), 
             (Protocol::RemoteWrite, body.map_err(|error| PushError::bad_request(error.to_string()))?)
         }
         (model::Signal::Sample, MessageFormat::OtlpJson) => {
-            (Protocol::OtlpMetrics, json_to_proto::metrics(&message)?.into())
+            let mut points = json_to_proto::PointCounts::default();
+            let body = json_to_proto::counted_metrics(&message, &mut points)?;
+            let error = points.invalid.first_error.map(PushError::from);
+            outcome = PushOutcome { stored: points.valid, rejected: points.invalid.count, error, ..outcome };
+            (Protocol::OtlpMetrics, body.into())
         }
         (model::Signal::Sample, MessageFormat::OtlpProto) => {
             otlp::metrics::proto::metrics(&message)?;
