@@ -311,7 +311,9 @@ async fn masked_users_are_not_counted() {
 
 #[tokio::test]
 async fn long_stack_traces_keep_their_user_and_cut_ones_are_named() {
-    let world = World::new();
+    let mut world = World::new();
+    world.reader.limits =
+        Arc::new(Limits { ingestion_max_attribute_bytes: base::unit::ByteSize(2048), ..Limits::default() });
     let long = STACK.to_owned() + &"\n\tat com.shop.Stock.take(Stock.java:12)".repeat(1000);
     world.line("shop", ago(9), &format!(r#"{{"stack":{long:?},"user_id":"ann"}}"#), &[]).await;
     world.event(ago(5), 1, "exception.stacktrace", STACK).await;

@@ -94,6 +94,7 @@ fn tenant_limits(tenant: &str, limits: &Value, defaults: &Limits) -> Result<(Lim
             None => anyhow::anyhow!(base::masked::urls(&error.to_string())),
         })
         .with_context(invalid)?;
+    limits.enforce_stated(&|name| !translation.file[name].is_null());
     limits::check(&mut limits).with_context(invalid)?;
     let mut warnings = effect::warnings(&translation.effects);
     let inherited = policies::warnings(defaults);

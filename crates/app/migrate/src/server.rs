@@ -127,6 +127,7 @@ pub(crate) fn resolve(sources: &Sources<'_>, original: &Value) -> Result<(Loaded
         anyhow::anyhow!("invalid configuration: {}{meant}{hint}", public::value_error(&error))
     })?;
     let is_set = |name: &str| tree::at(&set_limits, name).is_some();
+    config.limits_config.enforce_stated(&is_set);
     let shared_limits = config.shared_limits(sources.available_bytes, &is_set);
     let derived_limits = derive_limits(&mut config, product, sources.available_bytes, &is_set);
     storage::apply(&mut config, &file)?;

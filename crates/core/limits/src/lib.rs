@@ -5,6 +5,7 @@
 mod combine;
 mod filter_policies;
 mod ingestion_policy;
+mod lines;
 mod networks;
 mod policies;
 mod raw_setting;
@@ -87,10 +88,10 @@ limits! {
         /// `selector` and an `action`: `drop`, `sample`, `parse`, `relabel`, `transform`, `mask` or `hash`.
         ingest_rules: Vec<RawSetting> = Vec::new() => first,
         /// Maximum number of labels of a metric series. (Mimir calls it `max_label_names_per_series`, which is the limit for log
-        /// streams here.)
-        max_label_names_per_metric_series: usize = 30 => first,
-        /// Maximum number of labels of a series whose metric name ends with `_info`.
-        max_label_names_per_info_series: usize = 80 => first,
+        /// streams here.) It is 30 with a configuration file of Mimir.
+        max_label_names_per_metric_series: usize = 256 => first,
+        /// Maximum number of labels of a series whose metric name ends with `_info`. It is 80 with a configuration file of Mimir.
+        max_label_names_per_info_series: usize = 256 => first,
         /// Maximum length in bytes of a metric's help text and unit; longer ones are cut. Metadata of metrics
         /// with a longer name is dropped.
         max_metadata_length: usize = 1024 => first,
@@ -120,20 +121,26 @@ limits! {
         otel_promote_scope_metadata: bool = false => first,
         /// Maximum size of a log line; 0 disables the limit.
         max_line_size: ByteSize = ByteSize(256 << 10) => first,
-        /// Truncate log lines that are too long instead of rejecting them.
+        /// Shorten log lines above `max_line_size`, and end them with `...[truncated]`. It is off by default where `max_line_size` or
+        /// `max_line_size_truncate` is set, and with a configuration file of Loki.
+        shorten_long_lines: bool = true => first,
+        /// Truncate log lines that are too long as Loki does, with `max_line_size_truncate_identifier` at their end.
         max_line_size_truncate: bool = false => first,
         /// Text at the end of truncated lines.
         max_line_size_truncate_identifier: String = String::new() => first,
-        /// Maximum number of labels of a log stream.
-        max_label_names_per_series: usize = 15 => first,
+        /// Maximum number of labels of a log stream. With 0, a stream keeps 15 of up to 256 labels, and the others become structured
+        /// metadata. It is 15 with a configuration file of Loki.
+        max_label_names_per_series: usize = 0 => first,
         /// Maximum length of a label name in bytes.
         max_label_name_length: usize = 1024 => first,
         /// Maximum length of a label value in bytes.
         max_label_value_length: usize = 2048 => first,
         /// Reject log lines older than `reject_old_samples_max_age`.
         reject_old_samples: bool = true => first,
-        /// Maximum age of a log line. Lines can arrive in any order.
-        reject_old_samples_max_age: Period = Period(7 * DAY_NS) => first,
+        /// Maximum age of a log line. Lines can arrive in any order. 0 accepts any time after 1970; with several tenants it stands for a
+        /// year, or for a longer `retention_period`. The default is a week if `reject_old_samples` is set, and with a configuration file
+        /// of Loki.
+        reject_old_samples_max_age: Period = Period(0) => first,
         /// Accept pushes with the header `X-Trefoil-Backfill: true` at any age and rate, as `trefoil load` and `trefoil import`
         /// send them: `always`, `never`, or `single-tenant`, while the server has one tenant and from tokens with the permission `admin`.
         /// Only the server's memory limits these pushes.
@@ -146,8 +153,8 @@ limits! {
         allow_structured_metadata: bool = true => first,
         /// Maximum size of the structured metadata of a log line.
         max_structured_metadata_size: ByteSize = ByteSize(64 << 10) => first,
-        /// Maximum number of structured metadata entries of a log line.
-        max_structured_metadata_entries_count: usize = 128 => first,
+        /// Maximum number of structured metadata entries of a log line. It is 128 with a configuration file of Loki.
+        max_structured_metadata_entries_count: usize = 1024 => first,
         /// Labels from which `service_name` is copied; the first one present wins. An empty list disables it.
         discover_service_name: Vec<String> = strings(&[
             "service", "app", "application", "app_name", "name", "app_kubernetes_io_name", "container",
@@ -192,10 +199,10 @@ limits! {
         /// Maximum span data that a tenant can push in a burst. The default grows with `trefoil.head_memory`.
         ingestion_burst_size_bytes: ByteSize = ByteSize(30_000_000) => first,
         /// Maximum length of names and values of span attributes; longer ones are truncated. 0 disables the
-        /// limit.
-        ingestion_max_attribute_bytes: ByteSize = ByteSize(2048) => first,
-        /// Maximum size of a trace; further spans are rejected. 0 disables the limit.
-        max_bytes_per_trace: ByteSize = ByteSize(5_000_000) => first,
+        /// limit. It is 2KB with a configuration file of Tempo.
+        ingestion_max_attribute_bytes: ByteSize = ByteSize(256 << 10) => first,
+        /// Maximum size of a trace; further spans are rejected. 0 disables the limit. It is 5 MB with a configuration file of Tempo.
+        max_bytes_per_trace: ByteSize = ByteSize(0) => first,
         /// Age at which stored traces are sampled, at least an hour. Sampling keeps traces with errors, the slowest traces, traces of rare
         /// operations, and `trace_sampling_share` of the rest. 0 keeps all traces.
         trace_sampling_after: Period = Period(0) => first,

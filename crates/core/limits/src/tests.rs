@@ -39,3 +39,18 @@ fn distributors_get_equal_parts_of_shared_limits() {
 fn by_default_spans_are_weighted_by_their_trace_state() {
     assert_eq!(Limits::default().span_weights(), model::SpanWeights::new(true, ""));
 }
+
+#[test]
+fn a_line_can_have_any_plausible_age_unless_the_server_is_shared() {
+    let now_ns = 20_000 * DAY_NS;
+    let oldest_day = |limits: &Limits| limits.oldest_line_ns(now_ns) / DAY_NS;
+    let shared = |mut limits: Limits| {
+        limits.bound_age();
+        oldest_day(&limits)
+    };
+    assert_eq!(oldest_day(&Limits::default()), 365);
+    assert_eq!(shared(Limits::default()), 19_635);
+    assert_eq!(shared(Limits { retention_period: Period(1000 * DAY_NS), ..Limits::default() }), 19_000);
+    assert_eq!(shared(Limits { reject_old_samples_max_age: Period(DAY_NS), ..Limits::default() }), 19_999);
+    assert_eq!(shared(Limits { reject_old_samples: false, ..Limits::default() }), 0);
+}

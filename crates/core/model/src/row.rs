@@ -17,6 +17,9 @@ pub const DETECTED_LEVEL: &str = "detected_level";
 /// results omit it.
 pub const RENAMED_FIELDS: &str = "__renamed__";
 
+/// Label of a log stream that lists the labels which are stored as metadata of its lines instead, separated by commas.
+pub const SURPLUS_LABELS: &str = "__surplus__";
+
 /// Borrowed row.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct RowRef<'a> {

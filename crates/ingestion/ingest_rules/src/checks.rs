@@ -57,7 +57,7 @@ pub fn labels(
         Signal::Span => return Ok(()),
         Signal::Line => {
             log_labels(limits, old, new)?;
-            ("max_label_names_per_series", limits.max_label_names_per_series)
+            ("max_label_names_per_series", limits.stream_labels_max())
         }
         Signal::Sample => match measures.is_info_metric {
             None => return Err(Error::invalid("a series has no label __name__")),
@@ -123,8 +123,8 @@ pub fn row(batch: &Batch, limits: &Limits, old: RowRef<'_>, new: RowRef<'_>) -> 
 
 fn line_time(batch: &Batch, limits: &Limits, ts_ns: i64) -> Result<()> {
     let age_ns = batch.received_ns().saturating_sub(ts_ns);
-    let limits_age = limits.reject_old_samples && !batch.is_backfill();
-    let (setting, limit) = if ts_ns < 0 || limits_age && age_ns > limits.reject_old_samples_max_age.ns() {
+    let oldest_ns = if batch.is_backfill() { 0 } else { limits.oldest_line_ns(batch.received_ns()) };
+    let (setting, limit) = if ts_ns < oldest_ns {
         ("reject_old_samples_max_age", limits.reject_old_samples_max_age)
     } else if age_ns < -limits.creation_grace_period.ns() {
         ("creation_grace_period", limits.creation_grace_period)

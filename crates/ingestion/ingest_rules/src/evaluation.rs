@@ -21,7 +21,7 @@ use model::batch::BatchStream;
 use model::row::RowColumnsBuilder;
 use model::span::{Origin, Span};
 use model::{Batch, BatchBuilder, Labels, LabelsRef, RowRef, Signal, SpanWeights};
-use push_admission::lines::Repeats;
+use push_admission::lines::{Repeats, truncate_line};
 use push_admission::spans::AttributeTruncater;
 use std::collections::VecDeque;
 
@@ -432,13 +432,11 @@ fn encoded_bytes(row: RowRef<'_>) -> usize {
 fn truncate(signal: Signal, limits: &Limits, row: RowRef<'_>, change: &mut RowChange) {
     let exceeds = |bytes: usize, limit: u64| limit > 0 && bytes as u64 > limit;
     match signal {
-        Signal::Line if limits.max_line_size_truncate => {
+        Signal::Line if limits.truncates_lines() => {
             if let Some(body) =
                 change.body.as_mut().filter(|body| exceeds(body.len(), limits.max_line_size.0))
             {
-                let suffix = limits.max_line_size_truncate_identifier.as_bytes();
-                body.truncate((limits.max_line_size.0 as usize).saturating_sub(suffix.len()));
-                body.extend_from_slice(suffix);
+                *body = truncate_line(body, limits, &mut Vec::new()).to_vec();
             }
         }
         Signal::Span => {

@@ -230,6 +230,7 @@ fn statements_change_spans_and_their_resources_within_the_limits() {
 fn results_beyond_a_limit_are_rejected_with_the_name_of_the_rule() {
     let limits = Limits {
         max_line_size: ByteSize(8),
+        shorten_long_lines: false,
         max_label_names_per_series: 2,
         max_label_value_length: 20,
         max_structured_metadata_size: ByteSize(3),

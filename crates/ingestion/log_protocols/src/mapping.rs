@@ -103,10 +103,10 @@ impl FieldMapping {
     /// Lets the mapping ignore times that are implausible for documents that arrive at `now_ns`.
     #[must_use]
     pub fn received_at(self, now_ns: i64, limits: &Limits) -> Self {
-        let age_max_ns =
-            if limits.reject_old_samples { limits.reject_old_samples_max_age.0 } else { i64::MAX };
-        let accepted =
-            now_ns.saturating_sub(age_max_ns)..=now_ns.saturating_add(limits.creation_grace_period.0);
+        // An older time in a field such as `date` is more likely that of an order or a birth than of the event.
+        let age_max_ns = if limits.reject_old_samples { 7 * base::unit::DAY_NS } else { i64::MAX };
+        let oldest_ns = now_ns.saturating_sub(age_max_ns).max(limits.oldest_line_ns(now_ns));
+        let accepted = oldest_ns..=now_ns.saturating_add(limits.creation_grace_period.0);
         Self { arrival: Some((now_ns, accepted)), ..self }
     }
 

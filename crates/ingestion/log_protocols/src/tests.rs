@@ -163,7 +163,7 @@ fn a_document_stays_whole_if_a_field_would_be_lost() {
         (Limits::default(), r#""a.b":1,"a_b":2"#.to_owned()),
         (Limits::default(), r#""日本":1"#.to_owned()),
         (Limits::default(), format!(r#""a":"{}""#, "x".repeat(70_000))),
-        (Limits::default(), many(129)),
+        (Limits { max_structured_metadata_entries_count: 128, ..Limits::default() }, many(129)),
         (Limits { max_structured_metadata_entries_count: 0, ..Limits::default() }, many(1025)),
         (Limits { allow_structured_metadata: false, ..Limits::default() }, r#""trace_id":"1""#.to_owned()),
     ] {

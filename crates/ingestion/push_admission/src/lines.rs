@@ -11,13 +11,16 @@ mod policy_rates;
 mod rejections;
 mod stream;
 mod stream_cache;
+mod surplus_labels;
 
 pub use decode::{LinePush, decode};
 pub use level::LevelDetector;
 pub use metadata::is_free_record;
 pub use policy_rates::{PolicyRates, TenantStreams, totals_by_policy};
 pub use rejections::{LineRejectReason, LineRejections, LineTotals, RejectionListener, count_discarded};
+pub use stream::truncate_line;
 pub use stream_cache::{StreamCache, StreamLookup};
+pub use surplus_labels::move_surplus_labels;
 
 use crate::RateLimit;
 use base::{Error, ErrorKind};

@@ -111,6 +111,8 @@ impl Push {
             is_joined: self.is_joined,
         };
         let admitted = self.intake.admit(rows, arrival, &self.limits)?;
+        let admitted =
+            admitted.narrowed(|batch| push_admission::lines::move_surplus_labels(batch, &self.limits));
         Ok(match &self.deleted_rows {
             Some(deleted) => admitted.narrowed(|batch| deleted.remove_from(batch)),
             None => admitted,
@@ -134,7 +136,7 @@ impl Push {
         }
     }
 
-    /// Whether [`Push::admit`] returns the rows as they are.
+    /// Whether [`Push::admit`] returns all rows, with the bytes that they were sent with.
     pub(crate) fn admits_all(&self) -> bool {
         self.intake.rules().is_none() && self.deleted_rows.is_none()
     }

@@ -11,7 +11,7 @@ use base::Result;
 use model::attribute::{TextType, Value};
 use model::go_regex::GoRegex;
 use model::span::RESOURCE;
-use model::{MatchOp, Matcher, Signal};
+use model::{MatchOp, Matcher, SURPLUS_LABELS, Signal};
 
 /// Names that Prometheus and OpenTelemetry have for the same thing.
 const ALIASES: [[&str; 2]; 4] = [
@@ -110,7 +110,13 @@ fn exclusion(signal: Signal, matcher: &Matcher) -> Result<Conjunction> {
     names.sort_unstable();
     names.dedup();
     if !signal.has_attribute_labels() {
-        return Ok(names.iter().map(|name| renamed(matcher, name)).collect());
+        let mut conditions = Vec::from_iter(names.iter().map(|name| renamed(matcher, name)));
+        if signal.has_detected_labels() {
+            // A label that is stored as metadata is not missing, and may have the excluded value.
+            let listed = format!("(?s:.*,)?{}(?s:,.*)?", label_name(&matcher.name));
+            conditions.push(Matcher::new(SURPLUS_LABELS, MatchOp::NotRegex, &listed)?);
+        }
+        return Ok(conditions);
     }
     let labels =
         names.iter().flat_map(|name| TextType::labels_of(name)).map(|label| format!("{RESOURCE}{label}"));

@@ -43,7 +43,7 @@ pub async fn describe(State(context): State<Context>, tenants: Tenants, request:
     }
     match signal {
         Signal::Line if limits.max_line_size.0 > 0 => {
-            let action = if limits.max_line_size_truncate { "truncates" } else { "rejects" };
+            let action = if limits.truncates_lines() { "truncates" } else { "rejects" };
             notes.push(format!(
                 "The server {action} log lines above {} (max_line_size).",
                 limits.max_line_size

@@ -145,7 +145,7 @@ async fn only_the_token_of_an_administrator_opens_the_limits_for_old_data() {
     for (requires_tokens, limit, expected) in
         [(true, "single-tenant", 204), (false, "single-tenant", 204), (false, "never", 400)]
     {
-        let mut server = Server::with_limits(&format!("backfill: {limit}"));
+        let mut server = Server::with_limits(&format!("backfill: {limit}, reject_old_samples: true"));
         server.add_config(&format!("auth_enabled: true\ntrefoil: {{require_token: {requires_tokens}}}\n"));
         let create = |permission: &str| {
             let mut create =

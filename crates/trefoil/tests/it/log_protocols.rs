@@ -46,8 +46,11 @@ fn past_second() -> i64 {
 async fn each_item_has_its_status_and_passes_the_ingest_rules() {
     let rules = r#"{name: quiet, signal: logs, selector: '{service_name="shop"} |= "noise"', action: drop},
         {name: grow, signal: logs, selector: '{service_name="shop"}', action: parse, stages: [{replace: {expression: '(#)', replace: much-too-long}}]}"#;
-    let (_server, client) =
-        start(&format!("max_line_size: 10, ingest_rules: [{}]", rules.replace('\n', ""))).await;
+    let (_server, client) = start(&format!(
+        "max_line_size: 10, reject_old_samples: true, ingest_rules: [{}]",
+        rules.replace('\n', "")
+    ))
+    .await;
     let documents = [
         json!({"msg": "a", "level": "crit", "traceId": "ab"}),
         json!({"msg": "other", "app": "other"}),

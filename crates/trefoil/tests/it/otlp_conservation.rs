@@ -289,6 +289,9 @@ async fn names_that_change_on_the_way_are_explained() {
     let listed = discards(&server).await;
     assert_eq!((&listed[0]["reason"], &listed[0]["count"]), (&json!("duplicate_attribute_name"), &json!(2)));
     assert!(listed[0]["example"].as_str().unwrap().contains("gr_e"), "{listed:?}");
+    let stored = lines(&server).await;
+    let has = |name: &str, value: &str| stored.iter().any(|(_, metadata)| metadata[name] == value);
+    assert!(has("gr_e", "2") && has("gr_e_2", "1") && has("team_2", "red"), "{stored:?}");
     let path = "/loki/api/v1/query_range?query=%7Bservice_name=%22service0%22%7D%7Cgr%C3%B6%C3%9Fe=%221%22";
     let answer = server.get_as("fake", path).await.unwrap();
     assert!(answer["warnings"][0].as_str().unwrap().contains("größe is stored as gr_e"), "{answer}");

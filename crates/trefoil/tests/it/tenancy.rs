@@ -13,9 +13,9 @@ fn token_request(tenant: &str) -> String {
     json!({"name": tenant, "tenants": [tenant], "permissions": ["read", "write"]}).to_string()
 }
 
-/// Status of a push of a line that is a year old.
+/// Status of a push of a line that is more than a year old.
 async fn backfill(client: &Client) -> u16 {
-    let values = json!([[(now_ns() - 365 * DAY_NS).to_string(), "old"]]);
+    let values = json!([[(now_ns() - 400 * DAY_NS).to_string(), "old"]]);
     let body = json!({"streams": [{"stream": {"app": "shop"}, "values": values}]}).to_string();
     let request = client.request(Method::POST, "/loki/api/v1/push").header("x-trefoil-backfill", "true");
     request.body(body).send().await.unwrap().status().as_u16()

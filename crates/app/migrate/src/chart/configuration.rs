@@ -113,10 +113,7 @@ pub fn take_all(file: &mut Value, translated: &mut TranslatedValues) {
     if chart == Chart::Mimir || expands_variables(&original) {
         unescape_dollars(&mut own);
     }
-    // The templates of Loki's charts always set `auth_enabled`.
-    if !has_default("auth_enabled") || chart.product() != Product::Loki {
-        tree::add_defaults(&mut own, chart.product().defaults(Defaults::Server));
-    }
+    add_server_defaults(&mut own, chart.product(), has_default("auth_enabled"));
     translated.notes.extend(product::add_migration_defaults(chart.product(), &mut own));
     // Mimir and Tempo have no retention switch, so retention can be turned off only in the translated configuration.
     if matches!(chart, Chart::Mimir | Chart::TempoDistributed) {
@@ -125,6 +122,16 @@ pub fn take_all(file: &mut Value, translated: &mut TranslatedValues) {
     note_defaults(&original, &configuration, &own, translated);
     runtime_file::refuse_mounts(&original, &own, translated);
     lift(own, translated);
+}
+
+/// Adds the defaults of `product`. The templates of Loki's charts always set `auth_enabled`, so with them only the limits are added.
+fn add_server_defaults(own: &mut Value, product: Product, has_template: bool) {
+    let defaults = product.defaults(Defaults::Server);
+    if has_template && product == Product::Loki {
+        tree::add_defaults(own, &json!({"limits_config": defaults["limits_config"]}));
+    } else {
+        tree::add_defaults(own, defaults);
+    }
 }
 
 /// A configuration that has only `value` at `section`, which is empty for the whole file.

@@ -527,7 +527,10 @@ fn the_plain_sections_of_a_template_are_read() {
     let TranslatedValues { values, effects, .. } = translated(text);
     assert_eq!(
         values["config"],
-        parse("{limits_config: {retention_period: 9d}, trefoil: {anonymous_permissions: [loki]}}")
+        parse(
+            "{limits_config: {retention_period: 9d, max_line_size: 256KB, max_label_names_per_series: 15, \
+             max_structured_metadata_entries_count: 128, reject_old_samples_max_age: 1w}, trefoil: {anonymous_permissions: [loki]}}"
+        )
     );
     assert_eq!((values.get("multiTenant"), ignored_keys(&effects)), (None, vec!["loki.config"]));
     let hidden = translated(&text.replace("9d\n", "9d\n  a: {{ .Values.a }}\n"));

@@ -57,6 +57,37 @@ fn files_of_other_products_get_the_higher_default() {
 }
 
 #[test]
+fn limits_of_lines_reject_only_if_a_file_states_or_implies_them() {
+    let summary = |limits: &config::Limits| {
+        (
+            limits.truncates_lines(),
+            limits.reject_old_samples_max_age.ns() / DAY_NS,
+            limits.stream_labels_max(),
+        )
+    };
+    for (text, expected) in [
+        ("{}", (true, 0, 256)),
+        ("{schema_config: {}}", (false, 7, 15)),
+        ("{schema_config: {}, limits_config: {max_line_size_truncate: true}}", (true, 7, 15)),
+        ("limits_config: {max_line_size: 1MB, reject_old_samples: true}", (false, 7, 256)),
+        ("limits_config: {max_line_size: 1MB, shorten_long_lines: true}", (true, 0, 256)),
+        ("limits_config: {max_line_size_truncate: false, max_label_names_per_series: 9}", (false, 0, 9)),
+    ] {
+        assert_eq!(summary(&load_on_host(text, &[]).config.limits_config), expected, "{text}");
+    }
+    let overrides = "overrides: {a: {max_line_size: 10, reject_old_samples: true}, b: {max_query_series: 1}}";
+    let (tenants, _) = parse_overrides(overrides, &config::Limits::default()).unwrap();
+    assert_eq!([summary(&tenants["a"]), summary(&tenants["b"])], [(false, 7, 256), (true, 0, 256)]);
+}
+
+#[test]
+fn files_of_mimir_and_tempo_imply_their_limits() {
+    assert_eq!(load_on_host("{limits: {}}", &[]).config.limits_config.max_label_names_per_metric_series, 30);
+    let tempo = load_on_host("{query_frontend: {}}", &[]).config.limits_config;
+    assert_eq!((tempo.ingestion_max_attribute_bytes.0, tempo.max_bytes_per_trace.0), (2048, 5_000_000));
+}
+
+#[test]
 fn query_ranges_that_are_set_keep_their_values() {
     let frontend = "query_frontend: {search: {max_duration: 48h}, metrics: {max_duration: 24h}}";
     let overrides = |read: &str| format!("{{{frontend}, overrides: {{defaults: {{read: {{{read}}}}}}}}}");

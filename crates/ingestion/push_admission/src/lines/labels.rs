@@ -12,7 +12,7 @@ use wire::otlp::translate::{SERVICE_NAME, UNKNOWN_SERVICE};
 use wire::push::LabelPairs;
 
 /// Labels that mark streams which Loki's own components push. Such streams keep their labels unchanged.
-const INTERNAL_LABELS: [&str; 2] = ["__aggregated_metric__", "__pattern__"];
+pub const INTERNAL_LABELS: [&str; 2] = ["__aggregated_metric__", "__pattern__"];
 
 /// Labels of a stream as they will be stored, sorted by name.
 pub struct StreamLabels<'p> {
@@ -96,7 +96,7 @@ impl<'p> StreamLabels<'p> {
         }
         // `service_name` does not count, because it may have been added above.
         let count = self.pairs.len() - usize::from(self.get(SERVICE_NAME).is_some());
-        let max = limits.max_label_names_per_series;
+        let max = limits.stream_labels_max();
         if count > max {
             let text = format!("entry for stream '{}' has {count} label names; limit {max}", self.text());
             return Err((LineRejectReason::MaxLabelNames, text));

@@ -3,9 +3,10 @@
 
 use hidden_fields::renaming;
 pub use model::DETECTED_LEVEL;
-use model::varint;
+use model::{LabelsRef, varint};
 use std::borrow::Cow;
 use std::cmp::Ordering;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use wire::label_name;
 use wire::push::MetadataPair;
@@ -206,6 +207,37 @@ pub fn write_canonical<'s>(
         put_pair(out, level_name, level);
     }
     ambiguous
+}
+
+/// Adds the values that [`write_canonical`] has left out of `canonical`, because another value has their name. They get the first free
+/// names with the suffixes `_2`, `_3` and so on. Hidden fields and masks compare the words of names, so they cover these too.
+#[cold]
+pub fn add_replaced_values(canonical: &mut Vec<u8>, own: &[MetadataPair<'_>], shared: &[MetadataPair<'_>]) {
+    let written = LabelsRef::from_canonical(canonical.as_slice()).pairs();
+    let mut all = BTreeMap::from_iter(written.map(|(name, value)| (name.to_vec(), value.to_vec())));
+    let mut replaced = BTreeMap::<Vec<u8>, BTreeSet<Vec<u8>>>::new();
+    for (sent_name, sent_value) in counted_pairs(own).chain(counted_pairs(shared)) {
+        let mut name = Vec::new();
+        label_name::put_escaped(&mut name, sent_name);
+        let mut value = Vec::new();
+        put_clean(&mut value, sent_value);
+        if is_lost(&value, all.get(&name).map(Vec::as_slice).unwrap_or_default()) {
+            replaced.entry(name).or_default().insert(value);
+        }
+    }
+    for (name, values) in replaced {
+        let mut numbered =
+            (2..u32::MAX).map(|number| [name.as_slice(), format!("_{number}").as_bytes()].concat());
+        for value in values {
+            if let Some(free) = numbered.find(|candidate| !all.contains_key(candidate)) {
+                all.insert(free, value);
+            }
+        }
+    }
+    canonical.clear();
+    for (name, value) in &all {
+        put_pair(canonical, name, value);
+    }
 }
 
 /// Constant encoding of metadata with nothing but `level`; `None` for levels that are not in this list.

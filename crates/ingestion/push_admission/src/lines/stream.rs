@@ -8,7 +8,8 @@
 use crate::lines::labels::{StreamLabels, check_enforced};
 use crate::lines::level::LevelDetector;
 use crate::lines::metadata::{
-    MetadataSet, counted_bytes, counted_pairs, only_level, sent_pairs, shortened_pairs, write_canonical,
+    MetadataSet, add_replaced_values, counted_bytes, counted_pairs, only_level, sent_pairs, shortened_pairs,
+    write_canonical,
 };
 use crate::lines::rejections::{
     LineRejectReason, LineRejection, LineRejections, LineTotals, RejectionListener,
@@ -49,7 +50,7 @@ pub struct StreamAdmission<'a> {
     truncated_metadata: LineTotals,
     /// The number of lines in which a metadata name had conflicting values, and the first such name.
     ambiguous_metadata: Option<(u64, String)>,
-    /// Whether long lines are shortened even without `max_line_size_truncate`.
+    /// Whether long lines are shortened instead of rejected.
     pub shortens_lines: bool,
     pub repeats: Repeats,
     rejections: LineRejections,
@@ -92,12 +93,7 @@ impl<'p> TimestampIncrementer<'p> {
 impl<'a> StreamAdmission<'a> {
     pub fn new(context: AdmissionContext<'a>) -> Self {
         let AdmissionContext { tenant, limits, policies, streams, now_ns, is_backfill } = context;
-        let oldest_ns = if limits.reject_old_samples && !is_backfill {
-            now_ns.saturating_sub(limits.reject_old_samples_max_age.ns()).max(0)
-        } else {
-            // Lines before 1970 are mistakes of the client. Loki cannot store them either.
-            0
-        };
+        let oldest_ns = if is_backfill { 0 } else { limits.oldest_line_ns(now_ns) };
         Self {
             tenant,
             limits,
@@ -114,7 +110,7 @@ impl<'a> StreamAdmission<'a> {
             truncated: LineTotals::default(),
             truncated_metadata: LineTotals::default(),
             ambiguous_metadata: None,
-            shortens_lines: false,
+            shortens_lines: limits.truncates_lines(),
             repeats: Repeats::default(),
             rejections: LineRejections::default(),
             own: MetadataSet::default(),
@@ -324,7 +320,7 @@ impl<'a> StreamAdmission<'a> {
         label_level: Option<&[u8]>,
         batch: &mut BatchBuilder,
     ) {
-        let text = truncate(entry.line, self.limits, &mut self.truncated_text);
+        let text = truncate_line(entry.line, self.limits, &mut self.truncated_text);
         if text.len() != entry.line.len() {
             self.truncated.add(1, entry.line.len().saturating_sub(text.len()) as u64);
         }
@@ -349,6 +345,7 @@ impl<'a> StreamAdmission<'a> {
                 if let Some(name) = write_canonical(&mut self.canonical, &self.own, &self.shared, level) {
                     let first = || (0, String::from_utf8_lossy(name).into_owned());
                     self.ambiguous_metadata.get_or_insert_with(first).0 += 1;
+                    add_replaced_values(&mut self.canonical, entry.metadata, entry.shared_metadata);
                 }
                 &self.canonical
             }
@@ -383,7 +380,7 @@ impl<'a> StreamAdmission<'a> {
             return Err((LineRejectReason::TooNew, text));
         }
         let line_max = limits.max_line_size.0;
-        if line_max != 0 && size.text > line_max && !limits.max_line_size_truncate && !self.shortens_lines {
+        if line_max != 0 && size.text > line_max && !self.shortens_lines {
             let text = format!(
                 "max entry size '{line_max}' bytes exceeded for stream '{labels}' while adding an entry with length \
                  '{}' bytes",
@@ -469,7 +466,7 @@ fn is_same_slice<T>(a: &[T], b: &[T]) -> bool {
 }
 
 /// Truncates `text` to `max_line_size`. Tenants with `max_line_size_truncate` can configure the truncation suffix.
-fn truncate<'p>(text: &'p [u8], limits: &Limits, buffer: &'p mut Vec<u8>) -> &'p [u8] {
+pub fn truncate_line<'p>(text: &'p [u8], limits: &Limits, buffer: &'p mut Vec<u8>) -> &'p [u8] {
     let max = limits.max_line_size.0 as usize;
     if max == 0 || text.len() <= max {
         return text;

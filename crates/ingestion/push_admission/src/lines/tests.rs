@@ -159,6 +159,8 @@ fn labels_are_checked() {
 fn invalid_lines_are_rejected_and_valid_ones_admitted() {
     let limits = Limits {
         max_line_size: base::unit::ByteSize(5),
+        shorten_long_lines: false,
+        reject_old_samples_max_age: base::unit::Period(7 * 24 * HOUR_NS),
         max_structured_metadata_size: base::unit::ByteSize(6),
         max_structured_metadata_entries_count: 2,
         ..Limits::default()
@@ -198,6 +200,35 @@ fn invalid_lines_are_rejected_and_valid_ones_admitted() {
             ),
         ]
     );
+}
+
+#[test]
+fn by_default_long_old_and_wide_lines_are_admitted() {
+    let mut builder = PushBuilder::default();
+    builder.end_entry(NOW_NS, vec![b'x'; 300_000]);
+    builder.end_entry(NOW_NS - 1000 * 24 * HOUR_NS, b"old".as_slice());
+    builder.end_entry(NOW_NS / 1000, b"in microseconds".as_slice());
+    builder.end_stream((10..30).map(|at| (format!("l{at}").into(), "v".into())).collect());
+    let out = admitted_push(&builder.build(), &Limits::default());
+    let rows: Vec<_> = out.batch.streams().flat_map(|stream| stream.rows()).collect();
+    assert_eq!(Vec::from_iter(rows.iter().map(|row| row.body.len())), [256 << 10, 3]);
+    assert!(rows[0].body.ends_with(b"x...[truncated]"));
+    assert!(response(&out).contains("too old: 1970-01-21"), "{}", response(&out));
+}
+
+#[test]
+fn values_with_one_name_are_all_kept() {
+    let mut builder = PushBuilder::default();
+    builder.add_metadata(b"a_b".as_slice(), b"shared".as_slice());
+    builder.share_metadata();
+    for (name, value) in [("a.b", "x"), ("a-b", "y"), ("a/b", "y"), ("a_b_2", "z"), ("a:b", "shared")] {
+        builder.add_metadata(name.as_bytes(), value.as_bytes());
+    }
+    builder.end_entry(NOW_NS, b"x".as_slice());
+    builder.end_stream(vec![("app".into(), "a".into())]);
+    let out = admitted_push(&builder.build(), &Limits::default());
+    let metadata = r#"{a_b="shared", a_b_2="z", a_b_3="x", a_b_4="y", detected_level="unknown"}"#;
+    assert!(stored(&out)[0].ends_with(metadata), "{:?}", stored(&out));
 }
 
 #[test]

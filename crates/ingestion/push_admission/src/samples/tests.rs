@@ -82,7 +82,8 @@ fn invalid_labels_are_rejected_with_the_id_of_the_error() {
     ];
     for (labels, id) in cases {
         let good = floats(&[UP], &[(NOW_MS, 1.0)]);
-        let admitted = admitted(&Limits::default(), &[floats(&labels, &[(NOW_MS, 1.0)]), good]);
+        let limits = Limits { max_label_names_per_metric_series: 30, ..Limits::default() };
+        let admitted = admitted(&limits, &[floats(&labels, &[(NOW_MS, 1.0)]), good]);
         let text = admitted.rejections.text();
         match id {
             Some(id) => {

@@ -69,7 +69,7 @@ fn long_attributes_are_truncated() {
 }
 
 #[test]
-fn a_stack_trace_is_longer_only_at_the_default_limit() {
+fn a_stack_trace_is_longer_only_at_tempos_default_limit() {
     let lengths = |ingestion_max_attribute_bytes| {
         let mut failed = span(1, "a");
         let attributes = ["exception.message", "exception.stacktrace"]
@@ -81,7 +81,8 @@ fn a_stack_trace_is_longer_only_at_the_default_limit() {
             |(_, value): &(String, Value)| if let Value::String(text) = value { text.len() } else { 0 };
         stored(&out.batch)[0].details.events[0].attributes.iter().map(length).collect::<Vec<_>>()
     };
-    assert_eq!(lengths(Limits::default().ingestion_max_attribute_bytes), [2048, 32_768]);
+    assert_eq!(lengths(Limits::default().ingestion_max_attribute_bytes), [40_000, 40_000]);
+    assert_eq!(lengths(ByteSize(2048)), [2048, 32_768]);
     assert_eq!(lengths(ByteSize(2047)), [2047, 2047]);
     assert_eq!(lengths(ByteSize(4096)), [4096, 4096]);
     assert_eq!(lengths(ByteSize(0)), [40_000, 40_000]);

@@ -34,7 +34,7 @@ static MUTATED_BYTES: Metric = Metric::counter(
     &["reason", "tenant"],
 );
 
-/// The reason label for lines that had several values for one metadata name, of which only one was stored.
+/// The reason label for lines that had several values for one metadata name, which were stored under numbered names.
 pub const AMBIGUOUS_METADATA: &str = "duplicate_attribute_name";
 
 /// Counts a push after its admission.

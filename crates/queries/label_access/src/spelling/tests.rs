@@ -66,3 +66,16 @@ fn an_exclusion_holds_for_dotted_names_and_both_ends_of_an_edge() {
         );
     }
 }
+
+#[test]
+fn a_label_that_is_stored_as_metadata_does_not_count_as_missing() {
+    for selector in [r#"{zone!="east"}"#, r#"{zone=~"west|"}"#] {
+        let policy = policy(&[selector]);
+        let is_permitted = |moved| permits(&policy, Signal::Line, &[(SURPLUS_LABELS, moved)]);
+        assert_eq!(
+            ["zone", "a,zone,zoo", "a,ozone,zones"].map(is_permitted),
+            [false, false, true],
+            "{selector}"
+        );
+    }
+}

@@ -24,6 +24,10 @@ pub fn context(overrides: Option<&Path>) -> Result<Context> {
 fn limits(path: Option<&Path>) -> Result<TenantLimits> {
     let reference = Limits {
         reject_old_samples: false,
+        reject_old_samples_max_age: Period::seconds(168 * 3600),
+        shorten_long_lines: false,
+        max_label_names_per_series: 15,
+        max_structured_metadata_entries_count: 128,
         ingestion_rate_mb: 200.0,
         ingestion_burst_size_mb: 400.0,
         per_stream_rate_limit: ByteSize(200 << 20),

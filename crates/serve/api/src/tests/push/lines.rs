@@ -358,8 +358,12 @@ async fn old_lines_are_accepted_as_backfill_where_the_tenant_may() {
             parts.access.tenancy = auth::Tenancy::open(&parts.core.config);
         });
         // No push fits this rate.
-        let limits =
-            Limits { backfill: setting.to_owned(), ingestion_burst_size_mb: 0.0, ..Limits::default() };
+        let limits = Limits {
+            backfill: setting.to_owned(),
+            ingestion_burst_size_mb: 0.0,
+            reject_old_samples_max_age: base::unit::Period(YEAR_NS / 2),
+            ..Limits::default()
+        };
         context = context.with(|parts| parts.core.limits = limits.fixed());
         for _ in 0..2 {
             let answer = post(&context, "/loki/api/v1/push", &backfill, old.clone()).await;
@@ -370,6 +374,19 @@ async fn old_lines_are_accepted_as_backfill_where_the_tenant_may() {
             if has_tenants { 401 } else { 400 }
         );
     }
+}
+
+#[tokio::test]
+async fn surplus_labels_reach_the_store_as_metadata() {
+    let store = Arc::new(ScriptedStore::default());
+    let context = context(&MemoryStore::new()).with(|parts| parts.core.stores.logs.append = store.clone());
+    let labels = Vec::from_iter((10..26).map(|at| format!(r#""l{at}":"v""#))).join(",");
+    let push = format!(r#"{{"streams":[{{"stream":{{{labels}}},"values":[["{NOW_NS}","x"]]}}]}}"#);
+    assert_eq!(post(&context, "/loki/api/v1/push", &[JSON], push).await.status, 204);
+    let batch = store.batches.lock()[0].clone();
+    let stream = batch.streams().next().unwrap();
+    assert_eq!(stream.labels.get(model::SURPLUS_LABELS), Some("l24,l25"));
+    assert_eq!(stream.rows().next().unwrap().metadata.get("l25"), Some("v"));
 }
 
 #[tokio::test]
