@@ -1,7 +1,7 @@
-//! Copies of a whole storage: backups, their restore, and the move from a disk to an object store. `docs/internals/design/backup.md`
-//! has the reasons.
+//! Copies of a whole storage: backups and their restore. `docs/internals/design/backup.md` has the reasons.
 
 mod document_copies;
+mod left_marker;
 pub mod older_blocks;
 pub mod restore;
 pub mod restored_copy;

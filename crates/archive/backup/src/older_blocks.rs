@@ -1,48 +1,30 @@
-//! Migrates a server from local storage to an object store by copying its blocks and documents in the background. Until the copy is
-//! complete, query responses from every node warn that data may be missing.
+//! Retires the directory of a server whose settings name an object store. Usually [`bucket::Move`] has moved it. A move replaces the whole
+//! storage, so a directory is restored instead if the object store may have data of its own.
 
-mod missing_rows;
-
-use crate::document_copies as documents;
+use crate::left_marker::{self, Marker, Ranges};
+use crate::report_missing_in;
+use crate::restore::{Options, merge_state};
+use crate::states::State;
 use anyhow::{Result, bail};
+use base::ErrorKind;
 use bucket::Bucket;
 use config::Config;
-pub use missing_rows::MissingRows;
-pub(crate) use missing_rows::has_missing_rows;
-use missing_rows::{Ranges, publish};
-use model::{Operate, Select, Signal};
-use serde::{Deserialize, Serialize};
-use std::path::{Path, PathBuf};
+use model::{Completeness, Operate, Select, Signal, TimeRange};
+use parking_lot::RwLock;
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
-use store::BlockCopy;
-use tenant_state::{Documents, Edit, StateKind};
-use tokio::time::Instant;
+use tokio::time::sleep;
 
 /// Folder in the local storage that records where its blocks were moved.
 const MARKER_FOLDER: &str = "moved";
-const MARKER: &str = "target";
 
-/// How long startup waits for the documents, and then again for the blocks, to be copied. The rest is copied in the background.
-const START_TIMEOUT: Duration = Duration::from_secs(10);
+/// How long the start waits for a restore, which then continues in the background.
+const START_TIMEOUT: Duration = Duration::from_secs(20);
 /// Time before the next attempt after an error.
 const RETRY_PAUSE: Duration = Duration::from_secs(30);
-/// Time between two messages about the progress.
-const PROGRESS_INTERVAL: Duration = Duration::from_secs(30);
-/// Interval at which other nodes learn which blocks are still missing.
-const PUBLISH_INTERVAL: Duration = Duration::from_secs(20);
-
-/// The record in a local storage that says where its blocks are copied to.
-#[derive(Serialize, Deserialize)]
-struct Marker {
-    /// Address of the object store.
-    target: String,
-    /// The node's name when the copy began. Missing rows are always published under this name, because a container gets a new name on each
-    /// start.
-    node: String,
-    /// When the copy completed, in Unix nanoseconds; `None` until then.
-    finished_ns: Option<i64>,
-}
+/// Interval at which the end of a move is looked for.
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Rejects a local storage whose blocks have moved to an object store, because the object store has newer data.
 ///
@@ -50,7 +32,13 @@ struct Marker {
 /// The error message tells the operator how to proceed.
 pub async fn refuse_moved(bucket: &Bucket) -> Result<()> {
     let Some(folder) = bucket.local_directory() else { return Ok(()) };
-    let Some(Marker { target, finished_ns, .. }) = read_marker(bucket).await? else { return Ok(()) };
+    let Some(Marker { target, finished_ns, .. }) = left_marker::read(bucket).await? else {
+        // The server may have ended between the switch and the marker.
+        return match bucket.unless_away(bucket.check_moves()).await {
+            Err(error) if error.kind() == ErrorKind::Invalid => Err(error.into()),
+            _ => Ok(()),
+        };
+    };
     let folder = folder.display();
     if finished_ns.is_none() {
         bail!(
@@ -62,13 +50,13 @@ pub async fn refuse_moved(bucket: &Bucket) -> Result<()> {
     bail!(
         "the blocks in {folder} were copied to {target}, which has the newer ones: configure that object store again. To go back to \
          a folder, make one of all blocks with `trefoil backup FOLDER`, delete FOLDER/@states and set \
-         common.storage.filesystem.chunks_directory to FOLDER; to continue with the old blocks alone, delete {folder}/{MARKER_FOLDER}"
+         common.storage.filesystem.chunks_directory to FOLDER; to continue with the old blocks alone, delete {folder}/{MARKER_FOLDER} \
+         and {folder}/cluster/move"
     )
 }
 
-/// Starts to copy the blocks of an earlier local storage to `bucket`, if there are any. `views` are the
-/// stores for clients, which warn about rows that this node or another one has not copied yet; `stores` are
-/// this node's own stores, and `node` is its name. Returns what is missing; `None` for a local storage.
+/// Takes care of the directory that the server had before `bucket`, if there is one. `views` are the stores for clients, which warn about
+/// rows that are not restored yet; `stores` are this node's own stores, and `node` is its name.
 ///
 /// # Errors
 /// A local storage that cannot be read.
@@ -78,59 +66,43 @@ pub async fn start(
     stores: Vec<Arc<dyn Operate>>,
     views: Vec<&mut Arc<dyn Select>>,
     node: &str,
-) -> Result<Option<Arc<MissingRows>>> {
+) -> Result<()> {
     if bucket.local_directory().is_some() {
-        return Ok(None);
+        return Ok(());
     }
-    let older = OlderBlocks::find(&config.block_directory(), bucket, node).await?;
-    let own_name = older.as_ref().map_or(node, |older| &older.node);
-    let missing = Arc::new(MissingRows::new(bucket, own_name, stores));
-    for view in views {
-        missing.warn_in(view);
-    }
-    if let Some(older) = older {
-        missing.set_own(Ranges::everything());
-        // Services read rules and dashboards when they start.
-        let timeout = if bucket.outage().is_some() { Duration::ZERO } else { START_TIMEOUT };
-        match tokio::time::timeout(timeout, older.copy_documents()).await {
-            Ok(Ok(())) => {}
-            Ok(Err(error)) => {
-                tracing::warn!(%error, "cannot copy rules and other documents yet; will try again");
-            }
-            Err(_) => {
-                tracing::warn!(
-                    "copying rules and other documents takes long; it continues in the background"
-                );
-            }
+    let Some(folder) = bucket::earlier_directory(config) else { return Ok(()) };
+    let local = store::folder_bucket(&folder)?;
+    // Another address may name the same objects. A second copy would bring back rows that were deleted or aggregated since.
+    let marker = left_marker::read(&local).await?;
+    if let Some(Marker { target, finished_ns: Some(_), .. }) = &marker {
+        if target != bucket.address() {
+            tracing::warn!(
+                folder = %folder.display(), copied_to = target.as_str(),
+                "the earlier local storage was copied to another address, and is not copied again; delete the folder, or run \
+                 `trefoil restore` on it if this bucket has never had its data"
+            );
         }
-        // The Alertmanager reads its sent notifications from the newest blocks when it starts, and would repeat them otherwise.
-        let _ = tokio::time::timeout(timeout, base::task::spawn("older_blocks", older.copy(missing.clone())))
-            .await;
+        return Ok(());
     }
-    match tokio::time::timeout(START_TIMEOUT, bucket.unless_away(Box::pin(missing.refresh()))).await {
-        Ok(Ok(())) => {}
-        Ok(Err(error)) => {
-            tracing::warn!(%error, "cannot read yet whether nodes have older blocks that the bucket lacks");
-        }
-        Err(_) => {
-            tracing::warn!("checking whether nodes have older blocks that the bucket lacks timed out");
-        }
-    }
-    let watched = missing.clone();
-    base::task::spawn_restarting("missing_blocks", move || watched.clone().watch());
-    Ok(Some(missing))
-}
-
-/// Records that the local storage `local` has been fully copied to `bucket`, if a server had started that copy.
-///
-/// # Errors
-/// Errors of both buckets.
-pub async fn finish_copy(local: &Bucket, bucket: &Bucket) -> Result<()> {
-    let Some(marker) = read_marker(local).await?.filter(|marker| marker.target == bucket.address()) else {
+    let is_moved = bucket.previous().is_some_and(|previous| previous.local_directory().is_some());
+    let state = if is_moved { None } else { Some(State::of_directory(&folder).await?) };
+    let missing = RwLock::new(state.as_ref().map(State::ranges).unwrap_or_default());
+    let node = marker.map_or_else(|| node.to_owned(), |marker| marker.node);
+    let older = Arc::new(OlderBlocks { folder, node, local, bucket: bucket.clone(), stores, missing });
+    let Some(state) = state else {
+        base::task::spawn("older_blocks", older.follow_move());
         return Ok(());
     };
-    publish(bucket, &marker.node, &Ranges::default()).await?;
-    write_marker(local, &Marker { finished_ns: Some(bucket.clock().now_ns()), ..marker }).await
+    for view in views {
+        let older = older.clone();
+        report_missing_in(view, move |_, signal, range, completeness| {
+            older.warn(signal, range, completeness)
+        });
+    }
+    // Services read their rules and dashboards when they start, and the Alertmanager the notifications that it has sent.
+    let timeout = if bucket.outage().is_some() { Duration::ZERO } else { START_TIMEOUT };
+    let _ = tokio::time::timeout(timeout, base::task::spawn("older_blocks", older.restore(state))).await;
+    Ok(())
 }
 
 /// The local storage that the server had before.
@@ -140,108 +112,99 @@ struct OlderBlocks {
     node: String,
     local: Bucket,
     bucket: Bucket,
+    stores: Vec<Arc<dyn Operate>>,
+    /// The times of the rows that the bucket may lack.
+    missing: RwLock<Ranges>,
 }
 
 impl OlderBlocks {
-    /// The storage in `folder`; `None` if there is none, or it was copied completely.
-    async fn find(folder: &Path, bucket: &Bucket, node: &str) -> Result<Option<Self>> {
-        if !folder.is_dir() {
-            return Ok(None);
+    async fn follow_move(self: Arc<Self>) {
+        while self.bucket.is_moving() {
+            sleep(POLL_INTERVAL).await;
         }
-        let local = store::folder_bucket(folder)?;
-        if local.list("").await?.is_empty() {
-            return Ok(None);
+        let target = self.bucket.address().to_owned();
+        let finished_ns = Some(self.bucket.clock().now_ns());
+        let marker = Marker { target, node: self.node.clone(), finished_ns };
+        // The directory also has the switch, so the marker can wait for the next start.
+        if let Err(error) = left_marker::write(&self.local, &marker).await {
+            tracing::warn!(error = %format!("{error:#}"), "cannot mark the earlier local storage as moved");
         }
-        let marker = read_marker(&local).await?;
-        // Another address may name the same objects. A second copy would bring back rows that were deleted or aggregated since.
-        if let Some(Marker { target, finished_ns: Some(_), .. }) = &marker {
-            if target != bucket.address() {
-                tracing::warn!(
-                    folder = %folder.display(), copied_to = target.as_str(),
-                    "the earlier local storage was copied to another address, and is not copied again; delete the folder, or run \
-                     `trefoil restore` on it if this bucket has never had its data"
-                );
-            }
-            return Ok(None);
-        }
-        let node = marker.map_or_else(|| node.to_owned(), |marker| marker.node);
-        Ok(Some(Self { folder: folder.to_owned(), node, local, bucket: bucket.clone() }))
+        self.log_end();
     }
 
-    /// Copies everything, and tries again until it is done.
-    async fn copy(self, missing: Arc<MissingRows>) {
-        let folder = self.folder.display();
-        let target = self.bucket.address();
-        tracing::info!(%folder, target, "copying the blocks of the earlier local storage; older data is missing until the copy is complete");
-        while let Err(error) = self.try_copy(&missing).await {
-            tracing::warn!(error = %format!("{error:#}"), retry_after = ?RETRY_PAUSE, "cannot copy older blocks");
-            tokio::time::sleep(RETRY_PAUSE).await;
-        }
-        tracing::info!(%folder, target, "all older blocks are copied; the folder is not used any more and can be deleted");
-    }
-
-    async fn try_copy(&self, missing: &MissingRows) -> Result<()> {
-        let marker =
-            Marker { target: self.bucket.address().to_owned(), node: self.node.clone(), finished_ns: None };
-        write_marker(&self.local, &marker).await?;
-        self.copy_documents().await?;
-        let mut copies = Vec::new();
-        for signal in Signal::ALL {
-            copies.push((signal, BlockCopy::new(&self.local, &self.bucket, signal, None).await?));
-        }
-        let ranges = |copies: &[(Signal, BlockCopy)]| {
-            Ranges::new(copies.iter().filter_map(|(signal, copy)| Some((*signal, copy.missing_range()?))))
-        };
-        missing.publish_own(ranges(&copies)).await?;
-        let mut published = Instant::now();
-        let mut reported = Instant::now();
-        while let Some(signal) = ranges(&copies).newest() {
-            let Some((_, copy)) = copies.iter_mut().find(|(other, _)| *other == signal) else { break };
-            let report = |done_bytes, total_bytes| {
-                if reported.elapsed() >= PROGRESS_INTERVAL {
-                    reported = Instant::now();
-                    tracing::info!(signal = signal.name(), done_bytes, total_bytes, "copying older blocks");
+    /// Restores `state`, and tries again after errors.
+    async fn restore(self: Arc<Self>, state: State) {
+        tracing::info!(
+            folder = %self.folder.display(), target = self.bucket.address(),
+            "copying the blocks of the earlier local storage; older data is missing until the copy is complete"
+        );
+        let omissions = loop {
+            match self.try_restore(&state).await {
+                Ok(omissions) => break omissions.join("; "),
+                Err(error) => {
+                    tracing::warn!(error = %format!("{error:#}"), retry_after = ?RETRY_PAUSE, "cannot copy older blocks");
                 }
-            };
-            copy.copy_next(report).await?;
-            if published.elapsed() >= PUBLISH_INTERVAL {
-                missing.publish_own(ranges(&copies)).await?;
-                published = Instant::now();
+            }
+            sleep(RETRY_PAUSE).await;
+        };
+        if omissions.is_empty() {
+            self.log_end();
+        } else {
+            tracing::error!(
+                folder = %self.folder.display(), omissions,
+                "a part of the earlier local storage cannot be copied; repair the folder and restart, or delete it to go on without that part"
+            );
+            while !self.awaits_no_blocks().await.unwrap_or(false) {
+                sleep(RETRY_PAUSE).await;
             }
         }
-        for (_, copy) in &copies {
-            copy.hand_over_losses().await?;
-        }
-        // A server may have finished requests to delete rows before their blocks arrived.
-        documents::restore_deletes(&self.local, &self.bucket, None).await?;
-        missing.publish_own(Ranges::default()).await?;
-        finish_copy(&self.local, &self.bucket).await
+        self.missing.write().clear();
     }
 
-    /// Copies the rules, silences, dashboards and the like that the object store lacks, and hides the rows that were to be deleted.
-    async fn copy_documents(&self) -> Result<()> {
-        cluster::format_version::copy_version(&self.local, &self.bucket, true).await?;
-        documents::restore_deletes(&self.local, &self.bucket, None).await?;
-        let stats = documents::restore(&self.local, &self.bucket, None).await?;
-        for name in stats.kept {
-            tracing::info!(name, "the object store keeps its own version of a document");
+    /// Returns what the restore has left out.
+    async fn try_restore(&self, state: &State) -> Result<Vec<String>> {
+        left_marker::begin_copy(&self.local, &self.bucket, &self.node, &state.ranges()).await?;
+        let options = Options { is_offline: true, ..Options::default() };
+        let report = merge_state(state, &self.bucket, &options, false, &mut |_| {}).await?;
+        for change in report.kept() {
+            tracing::info!("the object store keeps its own version of {change}");
         }
-        Ok(())
+        // Queries must be able to find a copied block before the warning about it ends.
+        for store in &self.stores {
+            store.refresh().await?;
+        }
+        Ok(report.omissions)
     }
-}
 
-async fn write_marker(local: &Bucket, marker: &Marker) -> Result<()> {
-    let documents = Documents::open(local, StateKind::MoveMarker);
-    let content = serde_json::to_vec(marker)?;
-    documents.update(MARKER, |_| Ok(Edit::Replace(content.clone(), ()))).await?;
-    Ok(())
-}
+    /// Whether all blocks have arrived, or the operator has given up the others by deleting the folder.
+    async fn awaits_no_blocks(&self) -> Result<bool> {
+        if self.folder.is_dir() {
+            return Ok(left_marker::read(&self.local)
+                .await?
+                .is_some_and(|marker| marker.finished_ns.is_some()));
+        }
+        left_marker::publish(&self.bucket, &self.node, &Ranges::new()).await?;
+        Ok(true)
+    }
 
-async fn read_marker(local: &Bucket) -> Result<Option<Marker>> {
-    let Some(document) = Documents::open(local, StateKind::MoveMarker).read(MARKER).await? else {
-        return Ok(None);
-    };
-    Ok(Some(serde_json::from_slice(&document.content)?))
+    fn log_end(&self) {
+        tracing::info!(
+            folder = %self.folder.display(), target = self.bucket.address(),
+            "all older blocks are copied; the folder is not used any more and can be deleted"
+        );
+    }
+
+    fn warn(&self, signal: Signal, range: TimeRange, completeness: &Completeness) -> base::Result<()> {
+        let missing = self.missing.read().get(signal.name()).copied();
+        if !missing.is_some_and(|[first_ns, last_ns]| range.overlaps(first_ns, last_ns)) {
+            return Ok(());
+        }
+        let node = &self.node;
+        let address = self.bucket.address();
+        completeness.report_missing(format!(
+            "older data may be missing: {node} has not copied all of its blocks to {address} yet"
+        ))
+    }
 }
 
 #[cfg(test)]

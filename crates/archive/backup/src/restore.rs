@@ -76,9 +76,20 @@ pub async fn restore(
     options: &Options,
     on_progress: &mut (dyn FnMut(Progress) + Send),
 ) -> Result<Report> {
+    let is_copy = makes_copy(state, storage, options.tenant.is_none()).await?;
+    merge_state(state, storage, options, is_copy, on_progress).await
+}
+
+/// Like [`restore`]. With `is_copy`, it marks the storage as a copy of another installation.
+pub(crate) async fn merge_state(
+    state: &State,
+    storage: &Bucket,
+    options: &Options,
+    is_copy: bool,
+    on_progress: &mut (dyn FnMut(Progress) + Send),
+) -> Result<Report> {
     let is_empty = storage.folders().await?.is_empty();
     let may_have_servers = !options.is_offline && !is_empty;
-    let is_copy = makes_copy(state, storage, options.tenant.is_none()).await?;
     let adds_people = (is_copy || options.replaces) && never_had_people(state, storage).await?;
     // The token file comes first, because the storage of an interrupted restore does not count as new.
     let tokens = match &options.config {

@@ -55,7 +55,7 @@ pub use fault_injection::Connection;
 pub use formats::StoredFormat;
 pub use lost_blocks::LostBlocks;
 pub use metrics::RepairKind;
-pub use moving::{Move, Participants, Process};
+pub use moving::{BlockLister, Move, Participants, Process, earlier_directory, prepare_move};
 pub use peer_caches::PeerCaches;
 pub use read_only::ReadOnlyBucket;
 pub use repairs::Repairs;
@@ -289,9 +289,14 @@ impl Bucket {
     pub fn put<'a>(&'a self, name: &'a str, bytes: Bytes) -> BoxFuture<'a, Result<()>> {
         Box::pin(async move {
             let size = bytes.len() as u64;
-            match self.put_new(name, bytes).await {
+            let attempts = AtomicU64::new(0);
+            match self.put_new_counting(name, bytes, &attempts).await {
+                Ok(()) => return Ok(()),
                 Err(e) if e.kind() == ErrorKind::Conflict => {}
-                result => return result,
+                Err(e) => {
+                    let look = Box::pin(async { Ok((self.size(name).await? == size).then_some(())) });
+                    return self.look_after_failure(e, &attempts, look).await;
+                }
             }
             let existing = self.size(name).await.map_err(|error| match error.kind() {
                 ErrorKind::Missing => {
@@ -318,14 +323,41 @@ impl Bucket {
     /// [`ErrorKind::Unavailable`]; the object may have been created or not.
     pub fn create<'a>(&'a self, name: &'a str, bytes: Bytes) -> BoxFuture<'a, Result<bool>> {
         Box::pin(async move {
-            match self.put_new(name, bytes.clone()).await {
+            let attempts = AtomicU64::new(0);
+            match self.put_new_counting(name, bytes.clone(), &attempts).await {
+                Ok(()) => return Ok(true),
                 Err(e) if e.kind() == ErrorKind::Conflict => {}
-                result => return result.map(|()| true),
+                Err(e) => {
+                    return self
+                        .look_after_failure(e, &attempts, Box::pin(self.has_content(name, &bytes)))
+                        .await;
+                }
             }
             self.has_content(name, &bytes).await?.ok_or_else(|| {
                 Error::unavailable(format!("{}: another writer creates and deletes {name}", self.address()))
             })
         })
+    }
+
+    /// Returns what `look` finds of the object whose create has failed with `error`, or else that error. The answer to a create can be
+    /// lost, and a gateway turns a refusal that comes before the end of the body into status 502, each time.
+    async fn look_after_failure<T>(
+        &self,
+        error: Error,
+        attempts: &AtomicU64,
+        look: BoxFuture<'_, Result<Option<T>>>,
+    ) -> Result<T> {
+        let was_sent = error.kind() == ErrorKind::Unavailable && attempts.load(Ordering::Relaxed) > 0;
+        // After a failed sync, a file exists without being durable.
+        let can_tell = self.outage().is_none() && self.local_directory().is_none();
+        if was_sent
+            && can_tell
+            && let Ok(Ok(Some(found))) = tokio::time::timeout(LOOK_TIMEOUT, look).await
+        {
+            self.inner.requests.availability.note_result(Access::Write, false);
+            return Ok(found);
+        }
+        Err(error)
     }
 
     /// Creates an object with a single request and its retries.
@@ -705,6 +737,9 @@ impl Bucket {
         Path::parse(format!("{}{name}", self.prefix)).map_err(|e| invalid().with_source(e))
     }
 }
+
+/// Time to look for an object after its create has failed. It prolongs each write to a store that hangs.
+const LOOK_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Timeout for a whole listing. A listing's length is unknown, so the timeout that matters is the one for
 /// each part.

@@ -1,4 +1,4 @@
-//! Moves an installation from `trefoil.previous_storage` to `common.storage` while it runs.
+//! Moves an installation from `trefoil.previous_storage`, or from its directory, to `common.storage` while it runs.
 //!
 //! Exactly one bucket is in use at any time, so no query misses rows. All processes use the previous bucket while one process copies its
 //! objects. Then all processes pause their writes, the copier makes both buckets equal, and all processes switch:
@@ -11,11 +11,13 @@
 //! Each transition is an object that only one process can create, so all processes agree on whether a pause ended with the switch.
 //! `docs/internals/design/moves.md` explains the design.
 
+mod directory;
 mod route;
 mod steps;
 mod synchronize;
 mod target;
 
+pub use directory::{earlier_directory, prepare_move};
 pub(crate) use route::Route;
 pub(crate) use steps::find_flaw;
 
@@ -28,7 +30,7 @@ use std::collections::BTreeSet;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 use steps::{Position, Step};
-use synchronize::Synchronizer;
+use synchronize::{Synchronizer, Writes};
 use tokio::time::{Instant, sleep, timeout};
 
 /// Folder of the objects that describe a move, in both buckets. It is not copied.
@@ -52,6 +54,8 @@ const FAILURE_PATIENCE: Duration = Duration::from_secs(120);
 const WAIT_PATIENCE: Duration = Duration::from_secs(3600);
 /// A series of failures ends after this long without a failure. During a long copy, there is no other sign of success.
 const RECOVERY_TIME: Duration = Duration::from_secs(900);
+/// Interval at which a server that still names the previous bucket puts back a lost mark of the arrival.
+const ARRIVAL_CHECK_INTERVAL: Duration = Duration::from_secs(60);
 
 static FAILING: Warning = Warning {
     cause: "the move to another bucket fails, so the previous bucket stays in use",
@@ -94,9 +98,13 @@ impl Process {
 /// A callback that returns the current participants.
 pub type ParticipantSource = Box<dyn Fn() -> Participants + Send + Sync>;
 
+/// A function that returns the names of all blocks that the catalogues in a bucket list.
+pub type BlockLister = for<'a> fn(&'a Bucket) -> BoxFuture<'a, Result<Vec<String>>>;
+
 /// A server's part in the move of its bucket.
 pub struct Move {
     route: Arc<Route>,
+    list_blocks: BlockLister,
     participants: OnceLock<ParticipantSource>,
     warnings: Warnings,
     state: Mutex<State>,
@@ -112,14 +120,19 @@ struct State {
 }
 
 impl Bucket {
-    /// Makes this process a server that takes part in the move. `None` without `trefoil.previous_storage`. Call it before the first
-    /// request.
-    pub fn join_move(&self, warnings: &Warnings) -> Option<Arc<Move>> {
+    /// Makes this process a server that takes part in the move. `None` without a previous bucket. Call it before the first request.
+    pub fn join_move(&self, warnings: &Warnings, list_blocks: BlockLister) -> Option<Arc<Move>> {
         let route = self.inner.route.get()?.clone();
         route.become_server();
         let state =
             Mutex::new(State { activity: "looking for the other nodes".to_owned(), ..State::default() });
-        Some(Arc::new(Move { route, participants: OnceLock::new(), warnings: warnings.clone(), state }))
+        Some(Arc::new(Move {
+            route,
+            list_blocks,
+            participants: OnceLock::new(),
+            warnings: warnings.clone(),
+            state,
+        }))
     }
 
     /// Runs the move-related checks of a starting server, without starting a move.
@@ -140,7 +153,12 @@ impl Bucket {
         })
     }
 
-    /// The bucket of `trefoil.previous_storage`.
+    /// Whether this process may still be using the previous bucket.
+    pub fn is_moving(&self) -> bool {
+        self.inner.route.get().is_some_and(|route| route.known_side() != Some(Side::New))
+    }
+
+    /// The bucket of `trefoil.previous_storage`, or the directory from which the server moves.
     pub fn previous(&self) -> Option<&Self> {
         self.inner.route.get().map(|route| &route.previous)
     }
@@ -178,6 +196,9 @@ impl Move {
         let from = self.route.previous.place();
         let to = self.route.new.place();
         match self.route.known_side() {
+            Some(Side::New) if self.route.is_from_directory() => {
+                format!("the move has ended, and all data is in {to}; {from} can be deleted")
+            }
             Some(Side::New) => {
                 format!(
                     "the move has ended, and all data is in {to}; remove trefoil.previous_storage, which is not used any more"
@@ -236,6 +257,19 @@ impl Move {
         })
     }
 
+    /// Puts the mark of the arrival back whenever the new bucket loses it, because a node with a new disk would wait for the previous
+    /// bucket. Call it after [`Move::run`]. Never returns.
+    pub fn keep_arrival(&self) -> BoxFuture<'_, ()> {
+        Box::pin(async move {
+            loop {
+                sleep(ARRIVAL_CHECK_INTERVAL).await;
+                if let Err(error) = self.route.arrive().await {
+                    tracing::debug!(%error, "cannot check the mark of the move");
+                }
+            }
+        })
+    }
+
     /// Waits for a step after `known`.
     async fn next_position(&self, known: &Position) -> Position {
         loop {
@@ -272,14 +306,24 @@ impl Move {
         }
         let own = self.wait_for_turn().await?;
         for _ in 0..PASSES_MAX {
-            let work = copier.pass(&|progress| self.set_activity(progress.to_string())).await?;
+            let work =
+                copier.pass(Writes::Running, &|progress| self.set_activity(progress.to_string())).await?;
             if work.is_small() {
                 break;
             }
         }
+        // Writes are not paused for a switch that cannot take place.
+        self.complete_copy(copier, Writes::Running).await?;
         // Members may have changed during a long copy.
         self.wait_for_turn().await?;
         position.append(&self.route.previous, &Step::Pause { copier: own.key() }).await
+    }
+
+    /// Makes a pass, and fails unless each block that the catalogue had before it is intact in the new bucket.
+    async fn complete_copy(&self, copier: &mut Synchronizer<'_>, writes: Writes) -> Result<()> {
+        let blocks = (self.list_blocks)(&self.route.previous).await?;
+        copier.pass(writes, &|_| {}).await?;
+        copier.check_arrival(&blocks)
     }
 
     /// Waits until all members have registered in the new bucket, and this process is the copier, which is
@@ -350,7 +394,7 @@ impl Move {
         }
         let changed = || Error::new(ErrorKind::Conflict, "the new bucket has changed during the move");
         let claim = target::claim(&self.route).await?.ok_or_else(changed)?;
-        copier.pass(&|_| {}).await?;
+        self.complete_copy(copier, Writes::Paused).await?;
         match unconfirmed().await? {
             Some(names) => Err(late(names)),
             None => Ok(Step::Switch { claim: claim.id, to: self.route.new.place() }),

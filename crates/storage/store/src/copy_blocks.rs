@@ -5,7 +5,6 @@
 //! |---|---|---|
 //! | [`BlockBackup`] | a storage whose server rewrites blocks meanwhile | objects without a catalogue |
 //! | [`BlockRestore`] | a fixed list of blocks | a storage that may have the same rows in another form |
-//! | [`BlockCopy`] | the disk that a server has left | its new storage |
 
 mod backup;
 mod compacted;
@@ -24,17 +23,14 @@ pub use restore::{BlockRestore, RestoreOutcome};
 pub use weighted_rows::{SamplingMarks, TracedRow};
 
 use crate::block::{BlockMeta, object_name};
-use crate::catalogue::{Catalogue, Change, unless_missing};
+use crate::catalogue::{Catalogue, unless_missing};
 use base::metrics::Registry;
-use base::unit::DAY_NS;
 use base::{Error, ErrorKind, Result};
 use bucket::Bucket;
 use bytes::Bytes;
 use config::Config;
-use futures_util::{StreamExt as _, TryStreamExt as _};
-use model::{BoxFuture, Signal, Tenant, TimeRange};
-use std::cmp::Reverse;
-use std::collections::{HashMap, HashSet, VecDeque};
+use model::{BoxFuture, Signal};
+use std::collections::{HashMap, HashSet};
 use std::path::Path;
 use std::sync::Arc;
 
@@ -66,200 +62,19 @@ impl std::ops::AddAssign for CopyStats {
     }
 }
 
-/// A copy that advances step by step. Rows of the newest day come first, because most queries read them.
-pub struct BlockCopy {
-    from: Bucket,
-    to: Bucket,
-    tenant: Option<Tenant>,
-    source: Catalogue,
-    target: Catalogue,
-    /// Blocks that are not committed to the target yet, in the order in which they are copied.
-    missing: VecDeque<Arc<BlockMeta>>,
-    /// Names of blocks that the target lists, but whose objects it has lost.
-    lost_in_target: HashSet<String>,
-    /// Names of blocks whose objects were gone, truncated or damaged when it was their turn.
-    gone: HashSet<String>,
-    /// Whether a block was found to be gone after the source was last listed, so that it must be listed
-    /// again.
-    is_outdated: bool,
-    total_bytes: u64,
-    stats: CopyStats,
-}
-
-impl BlockCopy {
-    /// Finds the blocks for `signal` that `to` lacks. With a `tenant`, only that tenant's blocks count.
-    ///
-    /// # Errors
-    /// [`ErrorKind::Unavailable`].
-    pub fn new<'a>(
-        from: &'a Bucket,
-        to: &'a Bucket,
-        signal: Signal,
-        tenant: Option<&'a Tenant>,
-    ) -> BoxFuture<'a, Result<Self>> {
-        Box::pin(async move {
-            let source = catalogue(from, signal);
-            let target = catalogue(to, signal);
-            source.open().await?;
-            target.open().await?;
-            let mut copy = Self {
-                lost_in_target: lost_names(&target).await?,
-                from: from.clone(),
-                to: to.clone(),
-                tenant: tenant.cloned(),
-                source,
-                target,
-                missing: VecDeque::new(),
-                gone: HashSet::new(),
-                is_outdated: false,
-                total_bytes: 0,
-                stats: CopyStats::default(),
-            };
-            copy.stats.present = copy.find_missing();
-            Ok(copy)
-        })
-    }
-
-    /// Lists the blocks that the target lacks. Returns how many blocks it already has.
-    fn find_missing(&mut self) -> u64 {
-        let source = self.source.state();
-        let target = self.target.state();
-        let mut missing = Vec::new();
-        let mut present = 0;
-        let is_wanted = |meta: &&Arc<BlockMeta>| {
-            self.tenant.as_ref().is_none_or(|tenant| meta.tenant == *tenant)
-                && !self.gone.contains(&meta.name)
-        };
-        for meta in source.all_blocks().filter(is_wanted) {
-            // A tombstone means that the target has removed the block on purpose.
-            let is_intact = target.has(&meta.tenant, &meta.name) && !self.lost_in_target.contains(&meta.name);
-            if is_intact || target.has_tombstone(&meta.name) {
-                present += 1;
-            } else {
-                missing.push(meta.clone());
-            }
+/// The names of all blocks that the catalogues in `bucket` list.
+///
+/// # Errors
+/// [`ErrorKind::Unavailable`].
+pub fn catalogued_names(bucket: &Bucket) -> BoxFuture<'_, Result<Vec<String>>> {
+    Box::pin(async move {
+        let mut names = Vec::new();
+        for signal in Signal::ALL {
+            let blocks = read_block_list(bucket, signal).await?;
+            names.extend(blocks.into_iter().map(|meta| meta.name));
         }
-        // Blocks of one day keep their order, in which queries return rows of equal time.
-        missing.sort_by_key(|meta| Reverse(meta.min_ns.div_euclid(DAY_NS)));
-        self.total_bytes = self.stats.bytes + missing.iter().map(|meta| meta.size_bytes).sum::<u64>();
-        self.missing = missing.into();
-        present
-    }
-
-    /// Times of the rows that the target lacks; `None` when it has all.
-    pub fn missing_range(&self) -> Option<TimeRange> {
-        let start_ns = self.missing.iter().map(|meta| meta.min_ns).min()?;
-        let last_ns = self.missing.iter().map(|meta| meta.max_ns).max()?;
-        Some(TimeRange::new(start_ns, last_ns.saturating_add(1)))
-    }
-
-    /// Blocks that were gone although the source still lists them, so they were neither compacted nor
-    /// deleted.
-    fn lost(&self) -> Vec<BlockMeta> {
-        let source = self.source.state();
-        source
-            .all_blocks()
-            .filter(|meta| self.gone.contains(&meta.name))
-            .map(|meta| (**meta).clone())
-            .collect()
-    }
-
-    /// Blocks that were copied or present so far.
-    pub fn stats(&self) -> CopyStats {
-        self.stats
-    }
-
-    /// Checks after the last step that the source has lost no block.
-    ///
-    /// # Errors
-    /// [`ErrorKind::Corrupt`] with the names.
-    pub fn check_complete(&self) -> Result<()> {
-        check_none_lost(&self.from, &self.lost())
-    }
-
-    /// Copies the damaged blocks, whose other pages can still be read.
-    fn copy_damaged(&self) -> BoxFuture<'_, Result<()>> {
-        Box::pin(async move {
-            for meta in self.lost() {
-                let Some(bytes) = read_whole(&self.from, &meta).await? else { continue };
-                write_block(&self.to, &meta.name, bytes).await?;
-                self.target.commit(&Change { added: vec![meta], ..Change::default() }).await?;
-                self.to.announce_change().await;
-            }
-            Ok(())
-        })
-    }
-
-    /// Lists the source's lost blocks in the target too, so that queries keep warning about them. Call it at
-    /// the end of a move.
-    ///
-    /// # Errors
-    /// [`ErrorKind::Unavailable`].
-    pub fn hand_over_losses(&self) -> BoxFuture<'_, Result<()>> {
-        Box::pin(async move {
-            let Err(error) = self.check_complete() else { return Ok(()) };
-            tracing::error!(%error, "data is missing");
-            self.copy_damaged().await?;
-            let target = self.target.state();
-            let mut added = self.lost();
-            added.retain(|meta| !target.has(&meta.tenant, &meta.name));
-            self.target.commit(&Change { added, ..Change::default() }).await?;
-            self.to.announce_change().await;
-            Ok(())
-        })
-    }
-
-    /// Copies the next blocks and commits them. `on_progress` receives the copied and the total bytes.
-    ///
-    /// # Errors
-    /// [`ErrorKind::Unavailable`]. The same blocks are then next again.
-    pub async fn copy_next(&mut self, mut on_progress: impl FnMut(u64, u64) + Send) -> Result<()> {
-        self.copy_group(&mut on_progress).await
-    }
-
-    fn copy_group<'a>(
-        &'a mut self,
-        on_progress: &'a mut (dyn FnMut(u64, u64) + Send),
-    ) -> BoxFuture<'a, Result<()>> {
-        Box::pin(async move {
-            let group = next_group(&self.missing);
-            let copies =
-                futures_util::stream::iter(group.clone()).map(|meta| copy_block(&self.from, &self.to, meta));
-            let mut copies = copies.buffered(PARALLEL_BLOCKS);
-            let mut added = Vec::with_capacity(group.len());
-            let mut stats = self.stats;
-            let mut gone = Vec::new();
-            while let Some((meta, is_there)) = copies.try_next().await? {
-                if !is_there {
-                    gone.push(meta.name.clone());
-                    continue;
-                }
-                stats.blocks += 1;
-                stats.bytes += meta.size_bytes;
-                on_progress(stats.bytes, self.total_bytes);
-                added.push((*meta).clone());
-            }
-            drop(copies);
-            let change = Change { added, ..Change::default() };
-            self.target.commit(&change).await?;
-            for meta in &change.added {
-                self.lost_in_target.remove(&meta.name);
-            }
-            self.to.announce_change().await;
-            self.missing.drain(..group.len());
-            self.stats = stats;
-            self.is_outdated |= !gone.is_empty();
-            self.gone.extend(gone);
-            // A block that is gone may have been compacted into a block that the earlier listing did not
-            // have.
-            if self.missing.is_empty() && self.is_outdated {
-                self.source.refresh().await?;
-                self.is_outdated = false;
-                self.find_missing();
-            }
-            Ok(())
-        })
-    }
+        Ok(names)
+    })
 }
 
 /// The bucket in `folder`, for a copy.

@@ -1,4 +1,4 @@
-//! The move of a single server to another bucket. `deploy/tests/scenarios/move.py` moves a cluster between real stores.
+//! The move of a single server to a bucket. `deploy/tests/scenarios/move.py` moves a cluster between real stores.
 
 use crate::harness::{Server, run, trefoil, wait_for_text};
 use crate::idle_cost::object_store::ObjectStore;
@@ -76,4 +76,37 @@ async fn a_server_moves_and_refuses_each_bucket_that_would_lack_data() {
     std::fs::remove_dir_all(server.data()).unwrap();
     server.start().await;
     assert_eq!(server.lines_of(TENANT).await, all);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_server_moves_from_its_directory_by_naming_a_bucket() {
+    let store = ObjectStore::start().await;
+    let mut server = Server::new("storage: STORAGE");
+    let template = std::fs::read_to_string(server.config()).unwrap();
+    let on_disk = template.replace("STORAGE", "{}");
+    let on_bucket = template.replace("STORAGE", &json!({"s3": store.settings("data")}).to_string());
+    server.write_config(&on_disk);
+    server.start().await;
+    server.push_as(TENANT, "before").await;
+    server.flush().await;
+    server.terminate().await;
+
+    server.write_config(&on_bucket);
+    assert!(check_bucket(&server));
+    server.start().await;
+    server.push_as(TENANT, "during the move").await;
+    assert_eq!(server.lines_of(TENANT).await, ["before", "during the move"]);
+    wait_for_text("the move has ended", async || status(&server).await).await;
+    server.push_as(TENANT, "after").await;
+    server.flush().await;
+    server.terminate().await;
+
+    server.write_config(&on_disk);
+    assert!(server.refusal().await.contains("s3 bucket data"));
+
+    std::fs::remove_dir_all(server.data().join("bucket")).unwrap();
+    server.write_config(&on_bucket);
+    server.start().await;
+    assert_eq!(server.lines_of(TENANT).await, ["before", "during the move", "after"]);
+    run(&mut trefoil(&["cluster", "status", "--addr", &server.url()]));
 }

@@ -1,6 +1,7 @@
 use super::*;
 use base::Clock;
-use model::{Labels, LabelsRef, PartialResponse, RowColumns, RowRef, Stream, Tenant, TimeRange};
+use model::{Labels, LabelsRef, PartialResponse, RowColumns, RowRef, Stream, Tenant};
+use std::path::Path;
 use store::block;
 use store::catalogue::{Catalogue, Change};
 use tenant_state::{Documents, Edit, StateKind};
@@ -24,156 +25,96 @@ async fn add(bucket: &Bucket, signal: Signal, ts_ns: i64) {
 async fn times(bucket: &Bucket, signal: Signal) -> Vec<i64> {
     let catalogue = catalogue(bucket, signal);
     catalogue.refresh().await.unwrap();
-    catalogue.state().all_blocks().map(|meta| meta.min_ns).collect()
+    let mut times: Vec<i64> = catalogue.state().all_blocks().map(|meta| meta.min_ns).collect();
+    times.sort_unstable();
+    times
 }
 
-fn warnings(missing: &MissingRows, signal: Signal, days: std::ops::Range<i64>) -> usize {
-    let partial = PartialResponse::default();
-    missing
-        .warn(signal, TimeRange::new(days.start * DAY_NS, days.end * DAY_NS), &partial.completeness())
-        .unwrap();
-    partial.reasons().len()
-}
-
-async fn write_rules(bucket: &Bucket, content: &str) {
-    let rules = Documents::open(bucket, StateKind::RuleGroups);
-    rules.update("fake/loki", |_| Ok(Edit::Replace(content.into(), ()))).await.unwrap();
+/// Starts a server of the name `node` on `bucket`, which had its blocks in `folder` before.
+async fn start_after(folder: &Path, bucket: &Bucket, node: &str) {
+    let mut config = Config::for_tests();
+    config.common.storage.filesystem.chunks_directory = folder.display().to_string();
+    start(&config, bucket, Vec::new(), Vec::new(), node).await.unwrap();
 }
 
 #[tokio::test]
-async fn a_disk_moves_into_an_object_store_once() {
+async fn a_directory_is_added_once_to_a_bucket_with_data() {
     let folder = tempfile::tempdir().unwrap();
     let bucket = Bucket::memory();
     let local = store::folder_bucket(folder.path()).unwrap();
-    for day in [3, 5, 4] {
-        add(&local, Signal::Line, day * DAY_NS).await;
-    }
-    add(&local, Signal::Sample, DAY_NS).await;
-    write_rules(&local, "old").await;
-    let older = OlderBlocks::find(folder.path(), &bucket, "a").await.unwrap().unwrap();
-    let missing = Arc::new(MissingRows::new(&bucket, "a", Vec::new()));
-    missing.set_own(Ranges::everything());
-    assert_eq!(warnings(&missing, Signal::Line, 4..6), 1);
-
-    older.try_copy(&missing).await.unwrap();
-    assert_eq!(warnings(&missing, Signal::Line, 0..9), 0);
-    assert_eq!(
-        times(&bucket, Signal::Line).await,
-        [5, 4, 3].map(|day| day * DAY_NS),
-        "the newest day comes first"
-    );
-    assert_eq!(times(&bucket, Signal::Sample).await, [DAY_NS]);
-    let rules = Documents::open(&bucket, StateKind::RuleGroups).read("fake/loki").await.unwrap().unwrap();
-    assert_eq!(rules.content, "old");
+    add(&bucket, Signal::Line, 5 * DAY_NS).await;
+    add(&local, Signal::Line, 3 * DAY_NS).await;
+    let rules = |bucket: &Bucket| Documents::open(bucket, StateKind::RuleGroups);
+    let groups = include_str!("../../../../alerting/rules/src/store/golden/owner-v1.yaml");
+    rules(&local).update("fake/prometheus", |_| Ok(Edit::Replace(groups.into(), ()))).await.unwrap();
+    start_after(folder.path(), &bucket, "a").await;
+    assert!(rules(&bucket).read("fake/prometheus").await.unwrap().is_some());
+    assert!(crate::restored_copy::read_storage_mark(&bucket).await.unwrap().is_none(), "it goes on alerting");
 
     add(&local, Signal::Line, 6 * DAY_NS).await;
-    assert!(OlderBlocks::find(folder.path(), &bucket, "a").await.unwrap().is_none(), "it is copied once");
+    start_after(folder.path(), &bucket, "a").await;
+    assert_eq!(times(&bucket, Signal::Line).await, [3 * DAY_NS, 5 * DAY_NS]);
     let error = refuse_moved(&local).await.unwrap_err().to_string();
     assert!(error.contains("copied to memory"), "{error}");
     refuse_moved(&bucket).await.unwrap();
 }
 
-#[tokio::test]
-async fn other_nodes_warn_about_the_times_of_missing_blocks() {
-    let bucket = Bucket::memory();
-    let other = MissingRows::new(&bucket, "b", Vec::new());
-    let range = TimeRange::new(3 * DAY_NS, 5 * DAY_NS + 1);
-    publish(&bucket, "a", &Ranges::new([(Signal::Line, range)])).await.unwrap();
-    other.refresh().await.unwrap();
-    assert_eq!(warnings(&other, Signal::Line, 5..6), 1);
-    assert_eq!(warnings(&other, Signal::Line, 6..9), 0);
-    assert_eq!(warnings(&other, Signal::Line, 0..3), 0);
-    assert_eq!(warnings(&other, Signal::Span, 0..9), 0);
-    assert_eq!(other.texts().len(), 1);
-    publish(&bucket, "a", &Ranges::default()).await.unwrap();
-    other.refresh().await.unwrap();
-    assert_eq!((warnings(&other, Signal::Line, 0..9), other.texts().len()), (0, 0));
-}
-
-#[tokio::test]
-async fn a_copy_ends_for_other_nodes_after_the_bucket_has_lost_its_document() {
-    let bucket = Bucket::memory();
-    let other = MissingRows::new(&bucket, "b", Vec::new());
-    publish(&bucket, "a", &Ranges::everything()).await.unwrap();
-    other.refresh().await.unwrap();
-    for object in bucket.list("").await.unwrap() {
-        bucket.delete(&object.name).await.unwrap();
+#[test]
+fn only_reads_of_the_missing_times_warn() {
+    let older = OlderBlocks {
+        folder: PathBuf::new(),
+        node: "a".to_owned(),
+        local: Bucket::memory(),
+        bucket: Bucket::memory(),
+        stores: Vec::new(),
+        missing: RwLock::new(Ranges::from([(Signal::Line.name(), [3, 5])])),
+    };
+    for (signal, start_ns, count) in [(Signal::Line, 5, 1), (Signal::Line, 6, 0), (Signal::Span, 0, 0)] {
+        let partial = PartialResponse::default();
+        older.warn(signal, TimeRange::new(start_ns, 9), &partial.completeness()).unwrap();
+        assert_eq!(partial.reasons().len(), count);
     }
-    other.refresh().await.unwrap();
-    assert_eq!(warnings(&other, Signal::Line, 0..9), 1);
-    publish(&bucket, "a", &Ranges::default()).await.unwrap();
-    other.refresh().await.unwrap();
-    assert_eq!(warnings(&other, Signal::Line, 0..9), 0);
 }
 
 #[tokio::test]
-async fn an_interrupted_copy_can_be_finished_by_hand() {
+async fn an_interrupted_copy_resumes_under_another_host_name() {
     let folder = tempfile::tempdir().unwrap();
     let bucket = Bucket::memory();
     let local = store::folder_bucket(folder.path()).unwrap();
     add(&local, Signal::Line, DAY_NS).await;
-    let marker = Marker { target: bucket.address().to_owned(), node: "a".to_owned(), finished_ns: None };
-    write_marker(&local, &marker).await.unwrap();
-    publish(&bucket, "a", &Ranges::everything()).await.unwrap();
-    assert!(OlderBlocks::find(folder.path(), &bucket, "a").await.unwrap().is_some());
+    let ranges = Ranges::from([(Signal::Line.name(), [DAY_NS, DAY_NS])]);
+    left_marker::begin_copy(&local, &bucket, "a", &ranges).await.unwrap();
+    assert!(left_marker::has_missing_rows(&bucket).await.unwrap());
+    let error = refuse_moved(&local).await.unwrap_err().to_string();
+    assert!(error.contains("has not finished"), "{error}");
 
-    let other = MissingRows::new(&bucket, "b", Vec::new());
-    other.refresh().await.unwrap();
-    assert_eq!(warnings(&other, Signal::Line, 0..9), 1, "the node is gone, and its blocks are still missing");
-    finish_copy(&local, &bucket).await.unwrap();
-    other.refresh().await.unwrap();
-    assert_eq!(warnings(&other, Signal::Line, 0..9), 0);
-    assert!(OlderBlocks::find(folder.path(), &bucket, "a").await.unwrap().is_none());
-}
-
-#[tokio::test]
-async fn a_copy_that_resumes_under_another_host_name_ends_its_warning() {
-    let folder = tempfile::tempdir().unwrap();
-    let bucket = Bucket::memory();
-    let local = store::folder_bucket(folder.path()).unwrap();
-    add(&local, Signal::Line, DAY_NS).await;
-    let marker = Marker { target: bucket.address().to_owned(), node: "a".to_owned(), finished_ns: None };
-    write_marker(&local, &marker).await.unwrap();
-    publish(&bucket, "a", &Ranges::everything()).await.unwrap();
-
-    let older = OlderBlocks::find(folder.path(), &bucket, "renamed").await.unwrap().unwrap();
-    let missing = MissingRows::new(&bucket, &older.node, Vec::new());
-    older.try_copy(&missing).await.unwrap();
-    missing.refresh().await.unwrap();
-    assert_eq!((missing.texts(), times(&bucket, Signal::Line).await), (Vec::new(), vec![DAY_NS]));
+    start_after(folder.path(), &bucket, "renamed").await;
+    assert!(!left_marker::has_missing_rows(&bucket).await.unwrap());
+    assert_eq!(times(&bucket, Signal::Line).await, [DAY_NS]);
 }
 
 #[tokio::test]
 async fn a_finished_copy_is_not_repeated_for_another_address() {
-    let folder = tempfile::tempdir().unwrap();
-    let bucket = Bucket::memory();
-    let local = store::folder_bucket(folder.path()).unwrap();
-    add(&local, Signal::Line, DAY_NS).await;
-    for (finished_ns, is_copied) in [(None, true), (Some(1), false)] {
+    for (finished_ns, copied) in [(None, 1), (Some(1), 0)] {
+        let folder = tempfile::tempdir().unwrap();
+        let bucket = Bucket::memory();
+        let local = store::folder_bucket(folder.path()).unwrap();
+        add(&local, Signal::Line, DAY_NS).await;
         let marker = Marker { target: "an earlier endpoint".to_owned(), node: "a".to_owned(), finished_ns };
-        write_marker(&local, &marker).await.unwrap();
-        assert_eq!(OlderBlocks::find(folder.path(), &bucket, "a").await.unwrap().is_some(), is_copied);
+        left_marker::write(&local, &marker).await.unwrap();
+        start_after(folder.path(), &bucket, "a").await;
+        assert_eq!(times(&bucket, Signal::Line).await.len(), copied);
     }
-}
-
-#[tokio::test]
-async fn an_unfinished_copy_is_not_reported_as_finished() {
-    let folder = tempfile::tempdir().unwrap();
-    let local = store::folder_bucket(folder.path()).unwrap();
-    let marker = Marker { target: "memory".to_owned(), node: "a".to_owned(), finished_ns: None };
-    write_marker(&local, &marker).await.unwrap();
-    let error = refuse_moved(&local).await.unwrap_err().to_string();
-    assert!(error.contains("has not finished"), "{error}");
 }
 
 #[tokio::test]
 async fn a_server_without_a_local_storage_copies_nothing() {
     let folder = tempfile::tempdir().unwrap();
     let bucket = Bucket::memory();
-    let find = async |folder: &Path| OlderBlocks::find(folder, &bucket, "a").await.unwrap().is_some();
-    assert!(!find(&folder.path().join("bucket")).await);
-    assert!(!folder.path().join("bucket").exists());
-    assert!(!find(folder.path()).await);
+    start_after(&folder.path().join("bucket"), &bucket, "a").await;
+    start_after(folder.path(), &bucket, "a").await;
+    assert_eq!(std::fs::read_dir(folder.path()).unwrap().count(), 0);
+    assert!(bucket.list("").await.unwrap().is_empty());
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -192,7 +133,7 @@ async fn rows_that_were_loaded_again_after_a_deletion_stay_visible() {
     let shared = store::SharedResources::new(Arc::new(config), bucket.clone(), limits, clock, registry, pool);
     let store = store::Store::open(Signal::Line, shared.clone()).await.unwrap();
     let mut view: Arc<dyn Select> = Arc::new(store.clone());
-    Arc::new(MissingRows::new(&bucket, "a", Vec::new())).warn_in(&mut view);
+    report_missing_in(&mut view, |_, _, _, _| Ok(()));
     store.phase().wait_for(|phase| *phase == store::Phase::Ready).await.unwrap();
 
     let deletion = deletion::deletes::condition::RowDeletion::new(

@@ -10,7 +10,7 @@ use super::files;
 use super::folder::{Folder, StateId};
 use super::record::{HostFiles, Record, is_of};
 use super::{documents, messages};
-use crate::older_blocks::has_missing_rows;
+use crate::left_marker::has_missing_rows;
 use anyhow::{Result, bail};
 use bucket::Bucket;
 use cluster::disk_list::DiskList;

@@ -4,7 +4,7 @@ use super::destination::Destination;
 use super::folder::{Folder, StateId};
 use super::messages;
 use super::record::{HostFiles, Record, is_of};
-use crate::older_blocks;
+use crate::left_marker;
 use anyhow::{Context as _, Result, bail};
 use bucket::Bucket;
 use cluster::identity::stored_id;
@@ -202,6 +202,22 @@ impl State {
         Ok(Self { _held: held, ..state })
     }
 
+    /// The storage that a server has left in the directory `path`.
+    pub(crate) async fn of_directory(path: &std::path::Path) -> Result<Self> {
+        Self::unrecorded(&Folder::new(path), None).await
+    }
+
+    /// The times of all rows.
+    pub(crate) fn ranges(&self) -> left_marker::Ranges {
+        let mut ranges = left_marker::Ranges::new();
+        for meta in &self.record.blocks {
+            let [first_ns, last_ns] = ranges.entry(meta.signal.name()).or_insert([i64::MAX, i64::MIN]);
+            *first_ns = meta.min_ns.min(*first_ns);
+            *last_ns = meta.max_ns.max(*last_ns);
+        }
+        ranges
+    }
+
     async fn recorded(destination: &Destination, id: StateId, tenant: Option<&Tenant>) -> Result<Self> {
         let record = of_tenant(destination.read(id).await?, tenant);
         let documents = destination.documents(id)?;
@@ -328,7 +344,7 @@ impl State {
         restored.omissions.extend((!damaged.is_empty()).then(|| messages::lost_since(&self.place, &damaged)));
         // The folder may be the disk whose move to this storage was interrupted.
         if self.is_unrecorded && self.tenant.is_none() && restored.omissions.is_empty() && !dry_run {
-            older_blocks::finish_copy(&self.blocks, storage).await?;
+            left_marker::finish_copy(&self.blocks, storage).await?;
         }
         Ok(RestoredBlocks { tenants: tenants.into_iter().collect(), ..restored })
     }

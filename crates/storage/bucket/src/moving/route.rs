@@ -1,7 +1,7 @@
 //! Sends each request to the bucket that is in use, and holds writes back during a pause.
 
 use super::steps::{Position, Step};
-use super::target;
+use super::{directory, target};
 use crate::backend::{self, Backend, Conflicts, Router};
 use crate::{Bucket, Writers};
 use base::metrics::Registry;
@@ -14,10 +14,15 @@ use futures_util::{StreamExt as _, TryStreamExt as _};
 use object_store::path::Path;
 use object_store::{ObjectMeta, PutMode};
 use std::collections::BTreeSet;
+use std::io::Write as _;
+use std::path::PathBuf;
 use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use tokio::sync::{Mutex, RwLock, RwLockReadGuard, RwLockWriteGuard};
+
+/// Name of the file in the data directory that names both buckets of the last move that this server has seen end.
+const NOTE_FILE: &str = "last-move";
 
 /// The bucket that is in use.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -39,44 +44,30 @@ pub struct Route {
     writes: RwLock<()>,
     /// Whether this process is a server. A command does not confirm pauses, so it must not write to the previous bucket.
     is_server: AtomicBool,
+    /// Path of [`NOTE_FILE`]. It shows the end of the move when the previous bucket is gone and the new one has lost its mark.
+    pub(super) note: Option<PathBuf>,
 }
 
 impl Route {
-    /// The route to `new`; `None` if `config` names no previous bucket.
+    /// The route to `new`; `None` if `config` names no previous bucket, and no move from its directory has begun.
     pub fn open(new: &Backend, config: &Config, writers: Writers) -> Result<Option<Self>> {
-        let storage = config.trefoil.previous_storage.as_storage();
-        if storage == config::storage::StorageConfig::default() {
-            return Ok(None);
-        }
+        let Some(mut previous) = open_previous(new, config)? else { return Ok(None) };
         let mut config = config.clone();
         config.trefoil.cache_size.0 = 0;
         let mut previous_config = config.clone();
-        previous_config.common.storage = storage;
-        let rename = |error: Error| {
-            Error::invalid(error.to_string().replace("common.storage", "trefoil.previous_storage"))
-        };
-        let Some(mut previous) = backend::open_store(&previous_config).map_err(rename)? else {
-            return Err(Error::invalid(
-                "trefoil.previous_storage names no bucket; name one, or remove the section",
-            ));
-        };
-        if new.directory.is_some() {
-            return Err(Error::invalid(
-                "trefoil.previous_storage is set, but common.storage names no bucket; a server moves only to an object store, so use \
-                 `trefoil backup` and `trefoil restore` for a directory",
-            ));
-        }
+        previous_config.common.storage = config.trefoil.previous_storage.as_storage();
         previous.single_writer = new.single_writer.as_ref().map(|_| Arc::default());
         let previous = Bucket::open_backend(previous, &previous_config, &Registry::default())?;
         let new = Bucket::open_backend(new.clone(), &config, &Registry::default())?;
         new.require_check(writers);
         new.expect_move();
-        Ok(Some(Self::new(previous, new)))
+        let note = Some(PathBuf::from(&config.common.path_prefix).join(NOTE_FILE));
+        Ok(Some(Self { note, ..Self::new(previous, new) }))
     }
 
     pub(super) fn new(previous: Bucket, new: Bucket) -> Self {
         let (side, asking, writes, is_server) = Default::default();
-        Self { previous, new, side, asking, writes, is_server }
+        Self { previous, new, side, asking, writes, is_server, note: None }
     }
 
     /// Returns a bucket whose requests go through this route. It has the address of the new bucket.
@@ -95,6 +86,10 @@ impl Route {
         self.new.become_writer();
     }
 
+    pub(super) fn is_from_directory(&self) -> bool {
+        self.previous.local_directory().is_some()
+    }
+
     pub(super) fn known_side(&self) -> Option<Side> {
         *self.side.lock()
     }
@@ -109,6 +104,10 @@ impl Route {
             if let Some(side) = self.known_side() {
                 return Ok(side);
             }
+            if self.has_ended_before().await? {
+                self.arrive().await?;
+                continue;
+            }
             let position = self.read_position().await?;
             match &position.step {
                 Step::Switch { .. } => self.switch(&position.step).await?,
@@ -121,6 +120,42 @@ impl Route {
         }
     }
 
+    /// Whether this server has seen the move end, and the new bucket has not been emptied for another move since.
+    async fn has_ended_before(&self) -> Result<bool> {
+        if !self.has_note().await {
+            return Ok(false);
+        }
+        if target::has_arrived(&self.new).await? {
+            return Ok(true);
+        }
+        let is_claimed = target::read_claim(&self.new).await?.is_some();
+        Ok(!is_claimed && !self.new.folders().await?.is_empty())
+    }
+
+    fn note_text(&self) -> String {
+        format!("{}\n{}\n", self.previous.place(), self.new.place())
+    }
+
+    async fn has_note(&self) -> bool {
+        let Some(path) = self.note.clone() else { return false };
+        let found = base::task::run_blocking(move || std::fs::read_to_string(path)).await;
+        found.is_ok_and(|text| text == self.note_text())
+    }
+
+    async fn write_note(&self) {
+        let Some(path) = self.note.clone() else { return };
+        let text = self.note_text();
+        let write = move || {
+            let mut file = std::fs::File::create(path)?;
+            file.write_all(text.as_bytes())?;
+            file.sync_data()
+        };
+        // A full disk must not hold up the switch.
+        if let Err(error) = base::task::run_blocking(write).await {
+            tracing::warn!(%error, "cannot note the end of the move in the data directory");
+        }
+    }
+
     async fn start_on_previous(&self) -> Result<()> {
         if !self.previous.folders().await?.is_empty() {
             self.side.lock().get_or_insert(Side::Previous);
@@ -128,8 +163,7 @@ impl Route {
         }
         // The previous bucket may have been emptied after the move, and merely responded before the new one.
         if target::has_arrived(&self.new).await? {
-            *self.side.lock() = Some(Side::New);
-            return Ok(());
+            return self.arrive().await;
         }
         Err(Error::invalid(format!(
             "{} is empty, so there is nothing to move; correct trefoil.previous_storage, or remove it",
@@ -139,6 +173,10 @@ impl Route {
 
     /// Reads the latest step. Either bucket can report that the move has ended, so the other one may be unavailable.
     pub(super) async fn read_position(&self) -> Result<Position> {
+        // The mark in the new bucket may be that of another server's directory.
+        if self.is_from_directory() {
+            return Position::read(&self.previous).await;
+        }
         let step = Step::Switch { claim: String::new(), to: self.new.place() };
         // The arrival marker in the new bucket counts as a switch that comes after all other steps.
         let arrival = Position { number: u64::MAX, step };
@@ -158,8 +196,7 @@ impl Route {
     /// the step names.
     pub(super) async fn switch(&self, step: &Step) -> Result<()> {
         if target::has_arrived(&self.new).await? {
-            *self.side.lock() = Some(Side::New);
-            return Ok(());
+            return self.arrive().await;
         }
         let own_claim = target::read_claim(&self.new).await?;
         match step {
@@ -179,7 +216,13 @@ impl Route {
     /// copy.
     pub(super) async fn arrive(&self) -> Result<()> {
         if self.is_server.load(Ordering::Acquire) {
-            target::mark_arrival(&self.new).await?;
+            if !target::has_arrived(&self.new).await? {
+                target::mark_arrival(&self.new).await?;
+            }
+            // A directory has its own mark, which no bucket can lose.
+            if !self.is_from_directory() && !self.has_note().await {
+                self.write_note().await;
+            }
         }
         *self.side.lock() = Some(Side::New);
         Ok(())
@@ -272,6 +315,32 @@ impl Router for Route {
             Ok(folders.iter().map(|folder| with_root(folder, used, &self.new)).collect())
         })
     }
+}
+
+/// Opens the store of `trefoil.previous_storage`, or else the directory whose move to `new` has begun.
+fn open_previous(new: &Backend, config: &Config) -> Result<Option<Backend>> {
+    let storage = config.trefoil.previous_storage.as_storage();
+    if storage == config::storage::StorageConfig::default() {
+        let path = if new.directory.is_none() { directory::moving_directory(config) } else { None };
+        return path.map(|path| backend::open_directory(&path)).transpose();
+    }
+    let mut previous_config = config.clone();
+    previous_config.common.storage = storage;
+    let rename = |error: Error| {
+        Error::invalid(error.to_string().replace("common.storage", "trefoil.previous_storage"))
+    };
+    let Some(previous) = backend::open_store(&previous_config).map_err(rename)? else {
+        return Err(Error::invalid(
+            "trefoil.previous_storage names no bucket; name one, or remove the section",
+        ));
+    };
+    if new.directory.is_some() {
+        return Err(Error::invalid(
+            "trefoil.previous_storage is set, but common.storage names no bucket; a server moves only to an object store, so use \
+             `trefoil backup` and `trefoil restore` for a directory",
+        ));
+    }
+    Ok(Some(previous))
 }
 
 /// Replaces the prefix of the bucket `from` in `path` by that of `to`.

@@ -1,5 +1,5 @@
-//! The objects that reserve the new bucket for a move. The copier deletes objects in the new bucket, so it needs a claim, and only an empty
-//! bucket can be claimed.
+//! The objects that reserve the new bucket for a move. The copier deletes objects in the new bucket, so it needs a claim. Only an empty
+//! bucket can be claimed, or for a directory one without an installation.
 
 use super::synchronize::is_copied;
 use super::{FOLDER, Process, Route, names_in, read_text};
@@ -13,6 +13,8 @@ use std::collections::BTreeSet;
 pub const CLAIM: &str = "cluster/move/claim";
 /// Name of the object that is written at the switch. It shows that the previous bucket is no longer needed.
 const ARRIVED: &str = "cluster/move/arrived";
+/// Name of the object in a directory that begins its move. Its random content tells equal paths of two hosts apart.
+pub const SOURCE: &str = "cluster/move/source";
 
 /// Content of the claim.
 #[derive(Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -37,6 +39,25 @@ pub async fn mark_arrival(new: &Bucket) -> Result<()> {
     new.put(ARRIVED, Bytes::from_static(b"arrived")).await
 }
 
+/// Whether a server or a restore has stored something in `new`. An unfinished copy does not count.
+pub async fn has_installation(new: &Bucket) -> Result<bool> {
+    if read_claim(new).await?.is_some() {
+        return has_arrived(new).await;
+    }
+    let has_catalogue = !new.list("catalogue").await?.is_empty();
+    Ok(has_catalogue || new.list("cluster").await?.iter().any(|object| is_copied(&object.name)))
+}
+
+/// The name of `previous` in a claim.
+async fn name_in_claim(previous: &Bucket) -> Result<String> {
+    let place = previous.place();
+    if previous.local_directory().is_none() {
+        return Ok(place);
+    }
+    let source = read_text(previous, SOURCE).await?.unwrap_or_default();
+    Ok(format!("{place} (move {source})"))
+}
+
 /// The state of a new bucket that a move can use.
 pub enum Target {
     Empty,
@@ -50,7 +71,7 @@ pub enum Target {
 /// # Errors
 /// [`base::ErrorKind::Invalid`] if it has other data.
 pub async fn inspect(Route { previous, new, .. }: &Route) -> Result<Target> {
-    let from = previous.place();
+    let from = name_in_claim(previous).await?;
     let to = new.place();
     let claim = read_claim(new).await?;
     let is_in_use = has_arrived(new).await?;
@@ -58,12 +79,22 @@ pub async fn inspect(Route { previous, new, .. }: &Route) -> Result<Target> {
         Some(claim) if claim.from == from && !is_in_use => return Ok(Target::Claimed(claim)),
         Some(claim) if !is_in_use => {
             return Err(Error::invalid(format!(
-                "{to} has an unfinished copy of {}, but trefoil.previous_storage is {from}; name that bucket in the same way on all \
-                 nodes, or delete all objects in the new one",
+                "{to} has an unfinished copy of {}, but this server moves from {from}; name that bucket in the same way in \
+                 trefoil.previous_storage on all nodes, or delete all objects in the new one",
                 claim.from
             )));
         }
         _ => {}
+    }
+    if let Some(directory) = previous.local_directory() {
+        if !has_installation(new).await? {
+            return Ok(Target::Empty);
+        }
+        return Err(Error::invalid(format!(
+            "cannot move to {to}, because it has data of a server; empty it if that is only a copy from an earlier attempt, or delete {} \
+             to add this server's data to it",
+            directory.join(FOLDER).display()
+        )));
     }
     match new.list("").await?.into_iter().find(|object| is_copied(&object.name)) {
         None => Ok(Target::Empty),
@@ -88,7 +119,7 @@ pub async fn claim(route: &Route) -> Result<Option<Claim>> {
         Target::Claimed(claim) => return Ok(Some(claim)),
         Target::Previous => return route.arrive().await.map(|()| None),
     }
-    let from = route.previous.place();
+    let from = name_in_claim(&route.previous).await?;
     let to = new.place();
     let claim = Claim { id: format!("{:032x}", rand::random::<u128>()), from };
     let bytes = serde_json::to_vec(&claim)

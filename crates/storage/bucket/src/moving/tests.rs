@@ -73,6 +73,20 @@ struct World {
     new: Site,
     running: Arc<Mutex<BTreeSet<Process>>>,
     faults: FaultInjectionConfig,
+    /// The file in which the servers note the end of the move.
+    note: Option<std::path::PathBuf>,
+}
+
+/// Stands in for the catalogue, with one name on each line of an object.
+fn list_blocks(bucket: &Bucket) -> BoxFuture<'_, Result<Vec<String>>> {
+    Box::pin(async move {
+        let text = read_text(bucket, "catalogue/names").await?.unwrap_or_default();
+        Ok(text.lines().map(str::to_owned).collect())
+    })
+}
+
+fn block_name(content: &str) -> String {
+    format!("acme/logs/2026-01-01/{:032x}.block", xxhash_rust::xxh3::xxh3_128(content.as_bytes()))
 }
 
 struct Server {
@@ -91,7 +105,7 @@ impl Drop for Server {
 impl World {
     async fn new(previous: Site, new: Site) -> Self {
         previous.open().put("acme/1.block", "rows".into()).await.unwrap();
-        Self { previous, new, running: Arc::default(), faults: FaultInjectionConfig::default() }
+        Self { previous, new, running: Arc::default(), faults: FaultInjectionConfig::default(), note: None }
     }
 
     async fn of_two_stores() -> Self {
@@ -102,7 +116,9 @@ impl World {
         let faults = |offset| FaultInjectionConfig { seed: seed + offset, ..self.faults.clone() };
         let previous = self.previous.open_with(faults(1000));
         let new = self.new.open_with(faults(2000));
-        Route::new(previous, new).into_bucket(&self.new.config(faults(0)), &Registry::default()).unwrap()
+        let mut route = Route::new(previous, new);
+        route.note.clone_from(&self.note);
+        route.into_bucket(&self.new.config(faults(0)), &Registry::default()).unwrap()
     }
 
     fn enlist(&self, node: &str, incarnation: u64) -> Process {
@@ -118,7 +134,7 @@ impl World {
         let running = self.running.clone();
         let bucket = self.connect(self.faults.seed + incarnation);
         let warnings = Warnings::default();
-        let mover = bucket.join_move(&warnings).unwrap();
+        let mover = bucket.join_move(&warnings, list_blocks).unwrap();
         mover.set_participants(Box::new(move || Participants {
             own: own.clone(),
             running: running.lock().clone(),
@@ -308,6 +324,88 @@ async fn a_later_start_needs_only_the_bucket_that_got_the_copy() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_server_finds_the_end_of_the_move_after_both_buckets_have_lost_it() {
+    let data = tempfile::tempdir().unwrap();
+    let world = World { note: Some(data.path().join("note")), ..World::of_two_stores().await };
+    world.previous.open().put("catalogue/1", "entry".into()).await.unwrap();
+    world.start("a", 1).finish().await;
+    let new = world.new.open();
+    for object in new.list(FOLDER).await.unwrap() {
+        new.delete(&object.name).await.unwrap();
+    }
+    let a = world.start("a", 2);
+    a.mover.route.previous.set_connection(Connection::Refuses);
+    assert_eq!(a.bucket.get("acme/1.block").await.unwrap(), "rows");
+    assert!(target::has_arrived(&new).await.unwrap());
+
+    new.delete("cluster/move/arrived").await.unwrap();
+    assert!(timeout(2 * ARRIVAL_CHECK_INTERVAL, a.mover.keep_arrival()).await.is_err());
+    assert!(target::has_arrived(&new).await.unwrap());
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_switch_waits_until_each_block_of_the_catalogue_is_intact() {
+    for stored in [None, Some("r0ws")] {
+        let world = World::of_two_stores().await;
+        let previous = world.previous.open();
+        let name = block_name("rows");
+        previous.put("catalogue/names", name.clone().into()).await.unwrap();
+        previous.put(&block_name("not in the catalogue"), "damaged".into()).await.unwrap();
+        if let Some(content) = stored {
+            previous.put(&name, content.into()).await.unwrap();
+        }
+        let mut a = world.start("a", 1);
+        sleep(3 * FAILURE_PATIENCE).await;
+        assert!(a.warnings.texts().first().unwrap().contains("the move to another bucket fails"));
+        assert_eq!(Position::read(&previous).await.unwrap().number, 0, "writes were never paused");
+
+        world.new.open().put(&name, "r1ws".into()).await.unwrap();
+        previous.delete(&name).await.unwrap();
+        previous.put(&name, "rows".into()).await.unwrap();
+        a.finish().await;
+        assert_eq!(world.new.open().get(&name).await.unwrap(), "rows");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_pass_goes_on_after_an_object_has_failed() {
+    let [previous, new] = [(); 2].map(|()| Bucket::memory());
+    previous.put("a/refused", "x".into()).await.unwrap();
+    for number in 0..100 {
+        previous.put(&format!("b/{number}"), "x".into()).await.unwrap();
+    }
+    previous.set_connection(Connection::RefusesFolder("a/"));
+    let error = Synchronizer::new(&previous, &new).pass(Writes::Running, &|_| {}).await.unwrap_err();
+    assert!(error.to_string().contains("a/refused"), "{error}");
+    assert_eq!(new.list("b").await.unwrap().len(), 100);
+}
+
+#[tokio::test]
+async fn a_directory_changes_only_its_own_copies_in_a_shared_bucket() {
+    let folder = tempfile::tempdir().unwrap();
+    let directory = backend::open_directory(folder.path()).unwrap();
+    let previous = Bucket::open_backend(directory, &Config::for_tests(), &Registry::default()).unwrap();
+    let new = Bucket::memory();
+    let block = block_name("rows");
+    let below_a_prefix = format!("acme/{block}");
+    let theirs = [below_a_prefix.as_str(), "acme/1f:2:3:4", "index/seed"];
+    for name in theirs {
+        new.put(name, "theirs".into()).await.unwrap();
+    }
+    previous.put(&block, "rows".into()).await.unwrap();
+    previous.put("index/seed", "older".into()).await.unwrap();
+    let mut copier = Synchronizer::new(&previous, &new);
+    copier.pass(Writes::Running, &|_| {}).await.unwrap();
+    copier.check_arrival(std::slice::from_ref(&block)).unwrap();
+    previous.delete(&block).await.unwrap();
+    copier.pass(Writes::Paused, &|_| {}).await.unwrap();
+    assert_eq!(new.list("").await.unwrap().len(), theirs.len());
+    for name in theirs {
+        assert_eq!(new.get(name).await.unwrap(), "theirs");
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn only_an_empty_bucket_is_filled_from_one_with_data() {
     let world = World::of_two_stores().await;
     world.new.open().put("other/1.block", "theirs".into()).await.unwrap();
@@ -324,7 +422,9 @@ async fn only_an_empty_bucket_is_filled_from_one_with_data() {
     assert!(refusal(World { previous: Site::new("typo", ""), ..world }).await.contains("typo is empty"));
 
     let world = World::of_two_stores().await;
-    target::claim(&world.connect(0).join_move(&Warnings::default()).unwrap().route).await.unwrap();
+    target::claim(&world.connect(0).join_move(&Warnings::default(), list_blocks).unwrap().route)
+        .await
+        .unwrap();
     let second = World::new(Site::new("staging", ""), world.new).await;
     assert!(refusal(second).await.contains("has an unfinished copy of old"));
 }

@@ -26,6 +26,19 @@ async fn a_conflict_asks_to_repeat_the_put() {
 }
 
 #[tokio::test]
+async fn a_failed_create_looks_for_its_object() {
+    let (server, bucket) = start().await;
+    bucket.put("a", Bytes::from_static(b"mine")).await.unwrap();
+    server.refuse("PUT", 502, "BadGateway", usize::MAX);
+    bucket.put("a", Bytes::from_static(b"mine")).await.unwrap();
+    assert!(bucket.create("a", Bytes::from_static(b"mine")).await.unwrap());
+    assert!(!bucket.create("a", Bytes::from_static(b"other")).await.unwrap());
+    for (name, content) in [("a", "longer"), ("b", "mine")] {
+        assert_eq!(bucket.put(name, content.into()).await.unwrap_err().kind(), ErrorKind::Unavailable);
+    }
+}
+
+#[tokio::test]
 async fn a_store_that_is_too_busy_gets_a_pause() {
     let (server, bucket) = start().await;
     server.refuse("PUT", 503, "SlowDown", 1);
