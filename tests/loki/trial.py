@@ -85,11 +85,7 @@ def compare(scenario: Scenario, loki_port: int, folder: Path, random: Random, co
         command = [PROGRAM, "import", "--loki", str(folder / "loki.yaml"), "--detection", "off"]
         command += ["--addr", server.url, "--state-dir", str(folder / "state")]
         command += [] if scenario.index == "tsdb" else ["--list-chunks"]
-        done = subprocess.run(command, env=ENVIRONMENT | {"HOME": str(folder)}, stderr=subprocess.PIPE, text=True)
-        # Loki keeps the chunks that its delete requests have replaced for some time, without an index entry.
-        skips_only_those = "without an index entry are left out" in done.stderr and "see the 1 problem above. " in done.stderr
-        if done.returncode != 0 and not skips_only_those:
-            raise RuntimeError(done.stderr)
+        subprocess.run(command, check=True, env=ENVIRONMENT | {"HOME": str(folder)})
         queries = [(tenant, all_lines(scenario)) for tenant in TENANTS]
         queries += [(random.choices(TENANTS, [4, 1])[0], random_query(scenario, random)) for _ in range(count)]
         differences = answered = 0

@@ -141,11 +141,6 @@ fn explain(inventory: &Inventory<'_>, left_out: &LeftOut, plan: &mut Plan) {
         plan.problems.add(
             "no TSDB index was found; set --index-prefix, or import without it by --list-chunks".to_owned(),
         );
-    } else {
-        plan.problems.add(format!(
-            "chunks without an index entry are left out ({unindexed}); run the command again when Loki has uploaded its index and \
-             removed its deleted chunks, or import them with --list-chunks"
-        ));
     }
 }
 

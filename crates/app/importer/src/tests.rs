@@ -268,8 +268,7 @@ async fn unindexed_chunks_need_the_flag_and_obey_what_loki_has_deleted() {
     setup.add("a", "app", &[(1, "ingested after the deletion")]).await;
     setup.request_deletion(r#"{app="x"}"#, "processed");
     let run = setup.run().await;
-    assert_eq!((run.lines.len(), run.plan.problems.count), (1, 1));
-    assert!(run.plan.problems.texts[0].contains("are left out (2)"));
+    assert_eq!((run.lines.len(), run.plan.problems.count), (1, 0));
     assert!(run.plan.notes.concat().contains("without an index entry: 2."));
     let rule = json!({"selector": r#"{brief="x"}"#, "period": "24h"});
     setup.file = json!({"compactor": {"retention_enabled": true}, "limits_config": {"retention_period": 0, "retention_stream": [rule]}});

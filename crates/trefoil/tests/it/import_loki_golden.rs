@@ -1,6 +1,6 @@
 //! Imports buckets that real Lokis wrote, and expects the lines that they returned.
 
-use crate::harness::{Server, http_client, trefoil};
+use crate::harness::{Server, http_client, run_on};
 use serde_json::{Value, json};
 use std::fs::{self, File};
 use std::path::Path;
@@ -35,13 +35,7 @@ async fn check(name: &str, flags: &[&str]) {
 
     let [bucket, state] = ["bucket", "state"].map(|name| folder.join(name).display().to_string());
     let command = ["import", "--loki", &bucket, "--state-dir", &state, "--detection", "off"];
-    let output = trefoil(&[&command[..], flags].concat()).env("LOKI_ADDR", server.url()).output().unwrap();
-    let errors = String::from_utf8_lossy(&output.stderr);
-    // These buckets still have the chunks that delete requests have replaced, which only `--list-chunks` reads.
-    let skips_chunks = flags.is_empty();
-    assert_eq!(errors.contains("see the 1 problem above"), skips_chunks, "{errors}");
-    assert_eq!(errors.contains("without an index entry are left out"), skips_chunks, "{errors}");
-    assert_eq!(output.status.success(), !skips_chunks, "{errors}");
+    run_on(&server, &[&command[..], flags].concat());
 
     for tenant in ["team-a", "29"] {
         let expected: Vec<Value> =
