@@ -4,6 +4,7 @@ mod snappy;
 
 pub use snappy::snappy;
 
+use crate::decode_budget;
 use crate::error::WireError;
 use flate2::{Decompress, FlushDecompress, Status};
 use std::io::{self, Read};
@@ -86,6 +87,10 @@ fn over_limit(size_bytes: u64, limit_bytes: u64) -> DecompressError {
     DecompressError { partial_output: None, error: too_large(size_bytes, limit_bytes) }
 }
 
+fn charge_output(bytes: usize) -> Result<(), DecompressError> {
+    decode_budget::charge(bytes).map_err(|error| DecompressError { partial_output: None, error })
+}
+
 fn gzip(body: &[u8], limit_bytes: u64) -> Result<Vec<u8>, DecompressError> {
     // Go's error depends on whether the body is shorter than a header, so this is checked first.
     const HEADER_LEN: usize = 10;
@@ -137,7 +142,9 @@ fn inflate(body: &[u8], is_zlib: bool, limit_bytes: u64) -> Result<Vec<u8>, Deco
         let in_before = inflate.total_in();
         let out_before = out.len();
         let rest = body.get(in_before as usize..).unwrap_or(&[]);
-        match inflate.decompress_vec(rest, &mut out, FlushDecompress::None) {
+        let status = inflate.decompress_vec(rest, &mut out, FlushDecompress::None);
+        charge_output(out.len() - out_before)?;
+        match status {
             Ok(Status::StreamEnd) if out.len() as u64 <= limit_bytes => return Ok(out),
             Ok(_) if inflate.total_in() == in_before && out.len() == out_before => {
                 return Err(damaged(out, "unexpected EOF"));
@@ -170,10 +177,14 @@ fn read(
     text: impl Fn(io::Error) -> String,
 ) -> Result<Vec<u8>, DecompressError> {
     let mut out = Vec::new();
-    match reader.take(limit_bytes.saturating_add(1)).read_to_end(&mut out) {
-        Ok(size) if size as u64 > limit_bytes => Err(over_limit(size as u64, limit_bytes)),
-        Ok(_) => Ok(out),
-        Err(error) => Err(damaged(out, text(error))),
+    let mut reader = reader.take(limit_bytes.saturating_add(1));
+    loop {
+        match reader.by_ref().take(GROWTH_BYTES as u64).read_to_end(&mut out) {
+            Ok(_) if out.len() as u64 > limit_bytes => return Err(over_limit(out.len() as u64, limit_bytes)),
+            Ok(size) if size < GROWTH_BYTES => return Ok(out),
+            Ok(size) => charge_output(size)?,
+            Err(error) => return Err(damaged(out, text(error))),
+        }
     }
 }
 

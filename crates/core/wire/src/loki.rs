@@ -14,13 +14,17 @@ pub mod label_set;
 pub mod legacy_json;
 pub mod proto;
 
+use crate::decode_budget::charge;
 use crate::error::{InvalidItems, WireError};
 use crate::go_json::Reader;
-use crate::push::{LabelPairs, Push, PushBuilder};
+use crate::push::{LabelPairs, Push, PushBuilder, PushStream};
 use std::borrow::Cow;
 
 /// Maximum length of a stream's labels as text.
 pub const LABELS_TEXT_BYTES_MAX: usize = 1 << 24;
+
+/// Memory that a label takes besides its texts: in a list or a map, with their spare room.
+const LABEL_BYTES: usize = 2 * size_of::<[Cow<'_, str>; 2]>();
 
 /// Builds a [`Push`], leaving out invalid streams and entries. As in Loki, an error in an entry is reported in preference to one in the
 /// labels.
@@ -34,6 +38,7 @@ struct StreamsBuilder<'a> {
 impl<'a> StreamsBuilder<'a> {
     /// Ends a stream. `labels` may be the error from parsing them.
     fn end_stream(&mut self, labels: Result<LabelPairs<'a>, WireError>) -> Result<(), WireError> {
+        charge(size_of::<PushStream<'_>>())?;
         match labels {
             Ok(labels) => self.push.end_stream(labels),
             Err(error) => {
@@ -91,6 +96,7 @@ fn parse_labels(text: &[u8]) -> Result<LabelPairs<'_>, WireError> {
             text.len()
         )));
     }
+    charge(memchr::memchr_iter(b'=', text).count() * LABEL_BYTES)?;
     label_set::parse(text).map_err(|error| WireError::invalid(format!("couldn't parse labels: {error}")))
 }
 

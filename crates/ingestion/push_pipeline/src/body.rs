@@ -5,7 +5,7 @@ use crate::headroom;
 use base::{ByteBudget, Lease};
 use bytes::Bytes;
 use http::StatusCode;
-use wire::decode_budget::DECODED_BYTES_PER_BYTE;
+use wire::decode_budget::{DECODED_BYTES_PER_BYTE, MemoryRefused, with_memory};
 use wire::port::{BodyFormat, PushError};
 
 /// Text of the response, 503, when the budget is used up. Clients repeat the push.
@@ -79,11 +79,9 @@ impl BodyLease {
         self.grow(more)
     }
 
-    /// Maximum size of the body after decompression. Its bytes are taken from the budget only when the size is known,
-    /// so bodies that are decompressed at the same time must fit into it together.
+    /// Maximum size of the body after decompression.
     pub fn decompressed_bytes_max(&self) -> u64 {
-        let bytes_max = self.budget.limit_bytes() / BODIES_AT_ONCE;
-        bytes_max.saturating_sub(self.lease.bytes())
+        self.budget.limit_bytes() / BODIES_AT_ONCE
     }
 
     /// Takes `bytes` more from the budget.
@@ -98,22 +96,31 @@ impl BodyLease {
         self.lease.grow(bytes).map_err(|_| busy())
     }
 
-    /// Decompresses `body`, up to `bytes_max`. Set `is_decoded_whole` if the whole message will be decoded at
-    /// once. That can take many times its size in memory, which is then taken from the budget too.
+    /// Runs `decode`, and meanwhile takes the memory of decompression and decoders from the budget.
+    ///
+    /// # Errors
+    /// The errors of `decode`. 413 for a push that needs more than one may take, 503 when the budget is used up.
+    pub fn decode<T>(&self, decode: impl FnOnce() -> Result<T, PushError>) -> Result<T, PushError> {
+        // If a push could take the whole budget, other pushes would stop it before it is known never to fit, and its sender
+        // would retry for ever.
+        let share_bytes = self.budget.limit_bytes() - self.decompressed_bytes_max();
+        let held_bytes = self.lease.bytes() + self.sibling_bytes;
+        let bytes_max = share_bytes.saturating_sub(held_bytes);
+        let lease = self.budget.lease(0).map_err(|_| busy())?;
+        match with_memory(lease, bytes_max, decode) {
+            Ok(decoded) => decoded,
+            Err(MemoryRefused { needed_bytes }) if needed_bytes > bytes_max => {
+                Err(never_fits(held_bytes.saturating_add(needed_bytes), share_bytes))
+            }
+            Err(_) => Err(busy()),
+        }
+    }
+
+    /// Decompresses `body`, up to `bytes_max`, and reserves the most memory that decoding the whole message can take.
     ///
     /// # Errors
     /// 400 for a damaged body, 413 for one that is too large, 503 when the budget is used up.
-    pub fn unpack(
-        &mut self,
-        format: &BodyFormat,
-        body: &Bytes,
-        bytes_max: u64,
-        is_decoded_whole: bool,
-    ) -> Result<Bytes, PushError> {
-        let bytes_max = bytes_max.min(self.decompressed_bytes_max());
-        if !is_decoded_whole {
-            return format.unpack(body, bytes_max);
-        }
+    pub fn unpack(&mut self, format: &BodyFormat, body: &Bytes, bytes_max: u64) -> Result<Bytes, PushError> {
         let bytes_per_byte = DECODED_BYTES_PER_BYTE as u64;
         let left_bytes = self.budget.limit_bytes().saturating_sub(self.lease.bytes());
         let message = format.unpack(body, bytes_max.min(left_bytes / bytes_per_byte))?;
@@ -139,7 +146,7 @@ fn busy() -> PushError {
 
 fn never_fits(bytes: u64, limit_bytes: u64) -> PushError {
     let text = format!(
-        "the push needs {bytes} bytes of memory, more than the {limit_bytes} bytes that one may take; send smaller batches, \
+        "the push needs at least {bytes} bytes of memory, more than the {limit_bytes} bytes that one may take; send smaller batches, \
          give the server more memory, or raise distributor.max_inflight_bytes"
     );
     PushError::new(StatusCode::PAYLOAD_TOO_LARGE, text)

@@ -74,7 +74,7 @@ impl AdmittedRows for AdmittedLines {
             return Ok(admission.finish());
         }
         let bytes_max = context.config().distributor.max_decompressed_size.0;
-        decode(&LinePush {
+        let lines = LinePush {
             format: push.format.clone(),
             body: push.body.clone(),
             tenant: push.tenant.clone(),
@@ -84,7 +84,8 @@ impl AdmittedRows for AdmittedLines {
             received_ns: push.received_ns,
             is_backfill: push.is_backfill,
             decompressed_bytes_max: bytes_max.min(lease.decompressed_bytes_max()),
-        })
+        };
+        lease.decode(|| decode(&lines))
     }
 
     fn future_ns(&self) -> Option<i64> {

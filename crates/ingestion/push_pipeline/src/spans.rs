@@ -37,7 +37,7 @@ impl AdmittedRows for AdmittedSpans {
 
     fn decode(context: &PushContext, push: &Push, lease: &mut BodyLease) -> Result<Self, PushError> {
         let bytes_max = context.config().distributor.max_decompressed_size.0;
-        let message = lease.unpack(&push.format, &push.body, bytes_max, true)?;
+        let message = lease.unpack(&push.format, &push.body, bytes_max)?;
         push.format.message.check_content(Signal::Span, &message)?;
         let spans = port::spans(&push.format.message, &message)?;
         let sizes = &context.admission().trace_sizes;

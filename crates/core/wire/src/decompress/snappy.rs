@@ -12,7 +12,7 @@
 //! decoded within a [`Window`], an array of fixed length, where one comparison per element replaces the bounds checks. Other
 //! elements, and those at the end of a block, are decoded one by one.
 
-use super::{DecompressError, damaged, over_limit};
+use super::{DecompressError, charge_output, damaged, over_limit};
 use std::hint::select_unpredictable;
 
 /// Maximum ratio of output to input: a copy of three bytes makes at most 64.
@@ -89,6 +89,7 @@ pub fn snappy<'b>(
     if size as u64 > limit_bytes {
         return Err(over_limit(size as u64, limit_bytes));
     }
+    charge_output(size)?;
     // The block starts with its decompressed size as a varint.
     let header_len = body.iter().position(|byte| *byte < 0x80).map_or(body.len(), |last| last + 1);
     // The last window begins up to OFFSET_MAX before the end of the output.

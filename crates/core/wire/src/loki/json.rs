@@ -11,9 +11,10 @@
 //! Three differences are intended. A `ContentError` rejects only its entry or stream, and not the whole push. Its text begins with an
 //! explanation. Escape sequences in the values of structured metadata are decoded, whereas Loki stores them as they are.
 
+use crate::decode_budget::charge;
 use crate::error::WireError;
 use crate::go_json::{Reader, ValueKind, unescape, unescape_lossy};
-use crate::loki::{StreamsBuilder, into_owned, parse_labels};
+use crate::loki::{LABEL_BYTES, StreamsBuilder, into_owned, parse_labels};
 use crate::push::{ENTRY_BYTES, LabelPairs, MISSING_TS_NS, Push, PushBuilder};
 use model::labels::GoQuoted;
 use std::borrow::Cow;
@@ -144,6 +145,7 @@ fn stream_labels<'a>(reader: &mut Reader<'a>) -> Result<LabelsResult<'a>, WireEr
         let (Some(name), Some(value)) = (unescape(name), value) else {
             return Ok(Err(invalid(EXPECTED_ESCAPES, VALUE_ERROR)));
         };
+        charge(LABEL_BYTES)?;
         pairs.insert(text_of(name), text_of(value));
         next = object.next_member(false)?;
     }
@@ -280,6 +282,7 @@ fn metadata<'a>(
                 result = Err(ContentError::new(subject, name, EXPECTED_ESCAPES, ESCAPE_ERROR));
             }
             (ValueKind::String, Some(name)) => {
+                charge(ENTRY_BYTES)?;
                 builder.add_metadata(name, unescape_lossy(raw.get(1..raw.len() - 1).unwrap_or(&[])));
             }
             _ => {

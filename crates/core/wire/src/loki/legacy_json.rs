@@ -1,6 +1,7 @@
 //! Decoder for the JSON body of `/api/prom/push`, which Loki has deprecated:
 //! `{"streams":[{"labels":"{k=\"v\"}","entries":[{"ts":"<RFC 3339>","line":"<line>"}]}]}`.
 
+use crate::decode_budget::charge;
 use crate::error::WireError;
 use crate::go_json::{Reader, unescape_lossy};
 use crate::loki::{StreamsBuilder, into_owned, parse_labels};
@@ -82,6 +83,7 @@ fn metadata<'a>(reader: &mut Reader<'a>, builder: &mut PushBuilder<'a>) -> Resul
     let mut next = reader.next_member(true)?;
     while let Some(name) = next {
         let value = reader.string()?;
+        charge(ENTRY_BYTES)?;
         builder.add_metadata(unescape_lossy(name), value);
         next = reader.next_member(false)?;
     }

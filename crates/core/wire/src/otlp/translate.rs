@@ -3,7 +3,7 @@
 //! Some attributes of the resource become labels of the stream, as [`AttributeRules`] say. All other attributes and fields
 //! become structured metadata. The body becomes the line.
 
-use crate::decode_budget::DecodeBudget;
+use crate::decode_budget::{DecodeBudget, charge};
 use crate::error::WireError;
 use crate::label_name;
 use crate::otlp::encode_logs::LABELS;
@@ -156,6 +156,9 @@ impl<'a> Translator<'a, '_> {
             let count = scope.dropped_attributes.to_string().into_bytes();
             shared.push((b"scope_dropped_attributes_count".into(), count.into()));
         }
+        // A batch repeats the shared metadata for each row that differs from its neighbours in any pair.
+        let shared_bytes: usize = shared.iter().map(|(name, value)| name.len() + value.len()).sum();
+        charge(shared_bytes.saturating_mul(records.len()))?;
         for (name, value) in shared {
             self.push.add_metadata(name, value);
         }

@@ -5,6 +5,9 @@ use crate::WireError;
 use base::ErrorKind;
 use http::StatusCode;
 
+/// An error keeps this much of the start and of the end of its text. The middle of a longer one only quotes the request.
+const TEXT_END_BYTES: usize = 4 << 10;
+
 /// A rejected push, or the rejected part of one.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PushError {
@@ -26,9 +29,14 @@ pub enum PushErrorReason {
 }
 
 impl PushError {
-    /// An error with `text`, which has no line end.
+    /// An error with `text`, which has no line end. A long text loses its middle.
     pub fn new(status: StatusCode, text: impl Into<Vec<u8>>) -> Self {
-        Self { status, code: None, text: text.into(), reason: None }
+        let mut text: Vec<u8> = text.into();
+        if text.len() > 2 * TEXT_END_BYTES {
+            text =
+                [&text[..TEXT_END_BYTES], b" ... ".as_slice(), &text[text.len() - TEXT_END_BYTES..]].concat();
+        }
+        Self { status, code: None, text, reason: None }
     }
 
     /// 400: the request is wrong.

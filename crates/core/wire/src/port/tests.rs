@@ -157,3 +157,9 @@ fn errors_may_quote_bytes_that_are_not_utf_8() {
     let answer = AnswerFormat::new(Protocol::Loki, &HeaderMap::new()).refusal(error);
     assert_eq!(answer.body.as_ref(), b"found \xc8\n");
 }
+
+#[test]
+fn a_long_rejection_keeps_its_start_and_its_end() {
+    let text = PushError::bad_request(format!("stream {} is too long", "x".repeat(1 << 20))).message();
+    assert!(text.len() < 9000 && text.starts_with("stream x") && text.ends_with("x is too long"));
+}

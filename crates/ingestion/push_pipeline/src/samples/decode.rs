@@ -96,7 +96,7 @@ pub fn decode(
             None
         }
         MessageFormat::OtlpProto | MessageFormat::OtlpJson => {
-            Some(lease.unpack(&push.format, &push.body, bytes_max, true)?)
+            Some(lease.unpack(&push.format, &push.body, bytes_max)?)
         }
         other => return Err(other.unsupported_error()),
     };
@@ -120,7 +120,7 @@ pub fn decode(
 /// Decompresses the body of a remote write, up to `bytes_max`, and passes the message to `read`.
 fn with_message<T>(
     push: &Push,
-    lease: &mut BodyLease,
+    lease: &BodyLease,
     bytes_max: u64,
     read: impl FnOnce(&[u8]) -> Result<T, PushError>,
 ) -> Result<T, PushError> {
@@ -129,13 +129,15 @@ fn with_message<T>(
         read(message)
     };
     let mut buffer = MESSAGE.take();
-    let block = (push.format.compression == Some(Encoding::Snappy))
-        .then(|| snappy(&push.body, bytes_max.min(lease.decompressed_bytes_max()), &mut buffer));
-    let result = match block {
-        Some(Ok(message)) => read(message),
+    let bytes_max = bytes_max.min(lease.decompressed_bytes_max());
+    let is_snappy = push.format.compression == Some(Encoding::Snappy);
+    let result = lease.decode(|| {
+        if is_snappy && let Ok(message) = snappy(&push.body, bytes_max, &mut buffer) {
+            return read(message);
+        }
         // The general path handles framed snappy and other encodings, and produces the error messages.
-        _ => lease.unpack(&push.format, &push.body, bytes_max, false).and_then(|message| read(&message)),
-    };
+        read(&push.format.unpack(&push.body, bytes_max)?)
+    });
     if buffer.capacity() <= KEPT_BUFFER_BYTES {
         MESSAGE.set(buffer);
     }
