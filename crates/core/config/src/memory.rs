@@ -23,6 +23,8 @@ pub struct MemoryPlan {
     pub sample_flush_bytes: u64,
     /// Pushes in progress.
     pub push_bytes: u64,
+    /// Long request lines and headers of all connections.
+    pub header_bytes: u64,
     /// Queries of all tenants.
     pub query_bytes: u64,
     /// Rules, alerts, silences and other objects of all tenants.
@@ -72,6 +74,7 @@ impl MemoryPlan {
             flush_bytes: or_default(settings.flush_bytes.0, (head_bytes / 4).min(FLUSH_BYTES_MAX)),
             sample_flush_bytes: or_default(settings.flush_bytes.0, head_bytes / 3),
             push_bytes: or_default(config.distributor.max_inflight_bytes.0, quarter.min(PUSH_BYTES_MAX)),
+            header_bytes: available_bytes / 16,
             query_bytes: or_default(settings.query_memory.0, quarter + spare.for_queries),
             object_bytes: or_default(settings.object_memory.0, available_bytes / 5),
             page_cache_bytes: settings.page_cache.map_or(cache_bytes, |size| size.0),

@@ -23,9 +23,8 @@ use api_query::tempo::streaming;
 use api_query::zipkin;
 use auth::token::TokenRegistry;
 use axum::Router;
-use base::{Error, Result};
+use base::{ByteBudget, Error, Result};
 use config::receivers::ReceiverConfig;
-use config::sections::ServerConfig;
 use config::{Config, TenantSource};
 use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
 use hyper_util::server::conn::auto::Builder;
@@ -218,9 +217,9 @@ impl Server {
     async fn serve(self, shutdown: BoxFuture<'_, ()>) {
         let graceful = GracefulShutdown::new();
         let connections = Arc::new(Semaphore::new(self.config.server.http_listen_conn_limit.max(1)));
-        let timeouts = Timeouts::new(&self.config.server);
+        let limits = ConnectionLimits::new(&self.config);
         let accepting =
-            self.listeners.iter().map(|listener| accept(listener, connections.clone(), timeouts, &graceful));
+            self.listeners.iter().map(|listener| accept(listener, connections.clone(), &limits, &graceful));
         let packets = self.packets.iter().map(PacketReceiver::run);
         let receiving = futures_util::future::join_all(packets);
         tokio::select! {
@@ -334,18 +333,21 @@ pub fn http_service(context: &Context, shutdown: &ShutdownSignal) -> Router {
     with_middleware(router, guards, context, shutdown)
 }
 
-/// Timeouts of a connection.
-#[derive(Clone, Copy)]
-struct Timeouts {
-    idle: Duration,
-    write: Duration,
+/// Bounds on the time and the memory of connections.
+#[derive(Clone)]
+struct ConnectionLimits {
+    idle_timeout: Duration,
+    write_timeout: Duration,
+    /// Shared by all connections.
+    header_memory: ByteBudget,
 }
 
-impl Timeouts {
-    fn new(config: &ServerConfig) -> Self {
+impl ConnectionLimits {
+    fn new(config: &Config) -> Self {
         Self {
-            idle: config.http_server_idle_timeout.duration(),
-            write: config.http_server_write_timeout.duration(),
+            idle_timeout: config.server.http_server_idle_timeout.duration(),
+            write_timeout: config.server.http_server_write_timeout.duration(),
+            header_memory: ByteBudget::new("header", config.memory_plan().header_bytes),
         }
     }
 }
@@ -354,7 +356,7 @@ impl Timeouts {
 async fn accept(
     listener: &Listener,
     connections: Arc<Semaphore>,
-    timeouts: Timeouts,
+    limits: &ConnectionLimits,
     graceful: &GracefulShutdown,
 ) {
     // The semaphore is never closed, so this does not end.
@@ -365,6 +367,7 @@ async fn accept(
                 let tls = listener.tls.clone();
                 let router = listener.router.clone();
                 let entrance = (listener.name == MAIN_PORT).then_some(Entrance::MainPort);
+                let limits = limits.clone();
                 let watcher = graceful.watcher();
                 base::task::spawn_job("connection", async move {
                     // Otherwise small responses wait for the client's delayed acknowledgement.
@@ -376,7 +379,7 @@ async fn accept(
                             Err(error) => return tracing::debug!(%client, %error, "TLS handshake failed"),
                         },
                     };
-                    serve_connection(stream, client, entrance, router, timeouts, watcher).await;
+                    serve_connection(stream, client, entrance, router, limits, watcher).await;
                     drop(permit);
                 });
             }
@@ -398,7 +401,7 @@ async fn serve_connection(
     client: SocketAddr,
     entrance: Option<Entrance>,
     router: Router,
-    timeouts: Timeouts,
+    limits: ConnectionLimits,
     watcher: Watcher,
 ) {
     let service =
@@ -416,15 +419,15 @@ async fn serve_connection(
     builder
         .http1()
         .timer(TokioTimer::new())
-        .header_read_timeout(timeouts.idle)
+        .header_read_timeout(limits.idle_timeout)
         .max_buf_size(HEADERS_BYTES_MAX)
         .http2()
         .timer(TokioTimer::new())
         .max_concurrent_streams(HTTP2_STREAMS_MAX)
         .max_header_list_size(HTTP2_HEADERS_BYTES_MAX)
         .keep_alive_interval(HTTP2_PING_INTERVAL);
-    let io = idle_timeout::WriteTimeoutStream::new(stream, timeouts.write);
-    let io = TokioIo::new(LongQueryStream::new(io, HEADERS_BYTES_MAX));
+    let io = idle_timeout::WriteTimeoutStream::new(stream, limits.write_timeout);
+    let io = TokioIo::new(LongQueryStream::new(io, HEADERS_BYTES_MAX).with_memory(&limits.header_memory));
     let connection = builder.serve_connection_with_upgrades(io, TowerToHyperService::new(service));
     if let Err(error) = watcher.watch(connection.into_owned()).await {
         tracing::debug!(%error, "connection ended");

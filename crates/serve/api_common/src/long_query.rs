@@ -7,9 +7,12 @@
 //! [`LongQueryStream`] stands between the socket and hyper. It percent-encodes those bytes in the query of an HTTP/1 request, and
 //! moves a long query from the URL into a header, where [`query_of`] finds it. All other bytes pass unchanged. The fuzz target
 //! `long_query` checks that the requests which hyper reads without it stay the same.
+//!
+//! It also leases the memory of long request lines and headers, which hyper holds before any handler knows of the request.
 
 mod framing;
 
+use base::{ByteBudget, Lease};
 use framing::{Part, RequestFraming};
 use http::uri::PathAndQuery;
 use http::{HeaderMap, HeaderValue, Uri};
@@ -27,6 +30,9 @@ const LINE_BYTES_MAX: usize = 60_000;
 
 /// Bytes of request lines and headers that are read at once.
 const HEAD_READ_BYTES: usize = 8 << 10;
+
+/// A request line with headers up to this size needs no lease, so that connections with long ones cannot lock others out.
+const UNLEASED_HEAD_BYTES: usize = 16 << 10;
 
 /// Header with the query of a long request, after [`SECRET`].
 pub const QUERY_HEADER: &str = "x-trefoil-long-query";
@@ -123,6 +129,8 @@ pub struct LongQueryStream<S> {
     /// Bytes for the reader, from `output_start` on.
     output: Vec<u8>,
     output_start: usize,
+    /// Never shrinks, because hyper keeps its buffer for as long as the connection.
+    head_lease: Option<Lease>,
 }
 
 impl<S> LongQueryStream<S> {
@@ -133,10 +141,32 @@ impl<S> LongQueryStream<S> {
 
     /// Like [`Self::new`], but moves queries of all lines longer than `plain_line_bytes_max`.
     pub fn with_plain_lines(stream: S, line_bytes_max: usize, plain_line_bytes_max: usize) -> Self {
-        let framing = RequestFraming::default();
-        let line = Vec::new();
-        let output = Vec::new();
-        Self { stream, framing, line, line_bytes_max, plain_line_bytes_max, output, output_start: 0 }
+        Self {
+            stream,
+            framing: RequestFraming::default(),
+            line: Vec::new(),
+            line_bytes_max,
+            plain_line_bytes_max,
+            output: Vec::new(),
+            output_start: 0,
+            head_lease: None,
+        }
+    }
+
+    /// Takes long request lines and headers from `memory`. Reads fail when it is used up.
+    #[must_use]
+    pub fn with_memory(self, memory: &ByteBudget) -> Self {
+        Self { head_lease: memory.lease(0).ok(), ..self }
+    }
+
+    fn lease_head(&mut self) -> io::Result<()> {
+        let bytes = self.framing.head_bytes_max();
+        match &mut self.head_lease {
+            Some(lease) if bytes > UNLEASED_HEAD_BYTES => {
+                lease.resize(bytes as u64).map_err(|error| io::Error::other(error.to_string()))
+            }
+            _ => Ok(()),
+        }
     }
 
     /// Adds `input` to the output, except for an incomplete request line at its end.
@@ -190,6 +220,7 @@ impl<S: AsyncRead + Unpin> AsyncRead for LongQueryStream<S> {
                 let input = input.to_vec();
                 buf.set_filled(start);
                 this.add(&input);
+                this.lease_head()?;
                 continue;
             }
             // hyper reads the first bytes of a connection into a buffer that is too small for a request line.
@@ -198,6 +229,7 @@ impl<S: AsyncRead + Unpin> AsyncRead for LongQueryStream<S> {
             ready!(Pin::new(&mut this.stream).poll_read(cx, &mut head))?;
             if !head.filled().is_empty() {
                 this.add(head.filled());
+                this.lease_head()?;
                 continue;
             }
             // The client has closed the connection. hyper decides what a part of a request line means.

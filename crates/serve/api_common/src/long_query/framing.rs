@@ -24,6 +24,9 @@ pub struct RequestFraming {
     /// Start of the current line, at most [`HEADER_BYTES_MAX`] long.
     line: Vec<u8>,
     head: Head,
+    /// Bytes so far of the current request line with its headers, or of trailers.
+    head_bytes: usize,
+    head_bytes_max: usize,
 }
 
 /// The headers that determine where the current request ends.
@@ -62,6 +65,11 @@ impl RequestFraming {
     /// Stops looking for request lines on this connection.
     pub fn stop(&mut self) {
         self.state = State::Endless;
+    }
+
+    /// Size of the longest request line with headers on this connection, whether or not they have ended.
+    pub fn head_bytes_max(&self) -> usize {
+        self.head_bytes_max
     }
 
     /// Whether the next byte belongs to a body.
@@ -107,6 +115,8 @@ impl RequestFraming {
                 let len = line_end.unwrap_or(input.len());
                 let space = HEADER_BYTES_MAX - self.line.len();
                 self.line.extend_from_slice(&input[..len.min(space)]);
+                self.head_bytes += len;
+                self.head_bytes_max = self.head_bytes_max.max(self.head_bytes);
                 let is_request_line = self.state == State::RequestLine;
                 if line_end.is_some() {
                     self.end_line();
@@ -123,6 +133,11 @@ impl RequestFraming {
     fn end_line(&mut self) {
         let line = std::mem::take(&mut self.line);
         let is_empty = matches!(line.as_slice(), b"\n" | b"\r\n");
+        // hyper holds the empty lines before a request until its headers end.
+        let ends_head = is_empty && self.state != State::RequestLine;
+        if ends_head || self.state == State::ChunkSize {
+            self.head_bytes = 0;
+        }
         match self.state {
             // Clients may send an empty line before a request.
             State::RequestLine if is_empty => {}

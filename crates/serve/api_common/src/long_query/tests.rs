@@ -258,3 +258,26 @@ fn hyper_reads_the_same_requests_as_without_help() {
         comparison::assert_same_requests(connection.as_bytes());
     }
 }
+
+#[test]
+fn long_heads_need_memory_until_their_connection_ends() {
+    let memory = ByteBudget::new("header", 150_000);
+    let connect = |sent: &str| {
+        let mut stream =
+            LongQueryStream::new(Pieces([sent.as_bytes().to_vec()].into()), 1 << 20).with_memory(&memory);
+        let read = futures_util::FutureExt::now_or_never(stream.read_to_end(&mut Vec::new())).unwrap();
+        read.map(|_| stream)
+    };
+    let long = "x".repeat(100_000);
+    let unfinished = format!("GET / HTTP/1.1\r\nCookie: {long}");
+    let first = connect(&unfinished).unwrap();
+    assert_eq!(memory.used_bytes(), unfinished.len() as u64);
+    for sent in [unfinished.clone(), format!("GET /?{long}"), "\r\n".repeat(50_000)] {
+        assert!(connect(&sent).is_err(), "{sent:.20}");
+    }
+    let _rest = memory.lease(memory.limit_bytes() - memory.used_bytes()).unwrap();
+    let post = format!("POST / HTTP/1.1\r\nContent-Length: 100000\r\n\r\n{long}");
+    assert!(connect(&format!("{post}{}", "GET / HTTP/1.1\r\n\r\n".repeat(5000))).is_ok());
+    drop(first);
+    assert!(connect(&unfinished).is_ok());
+}
