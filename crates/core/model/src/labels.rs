@@ -28,11 +28,8 @@ impl Default for Labels {
 impl Labels {
     /// Makes a set from pairs in any order. A repeated name keeps its last value. Pairs with an empty value are kept.
     pub fn from_pairs<'a>(pairs: impl IntoIterator<Item = (&'a str, &'a str)>) -> Self {
-        let mut builder = LabelsBuilder::default();
-        for (name, value) in pairs {
-            builder.set(name, value);
-        }
-        builder.build()
+        let pairs = pairs.into_iter().map(|(name, value)| (name.to_owned(), value.to_owned()));
+        LabelsBuilder::from_iter(pairs).build()
     }
 
     /// The set, borrowed.
@@ -300,6 +297,17 @@ impl PartialOrd for Labels {
 #[derive(Clone, Debug, Default)]
 pub struct LabelsBuilder {
     pairs: Vec<(String, String)>,
+}
+
+/// The last value of a name counts. Use this for any number of pairs, because each [`LabelsBuilder::set`] searches all labels.
+impl FromIterator<(String, String)> for LabelsBuilder {
+    fn from_iter<I: IntoIterator<Item = (String, String)>>(pairs: I) -> Self {
+        let mut pairs = Vec::from_iter(pairs);
+        pairs.reverse();
+        pairs.sort_by(|one, other| one.0.cmp(&other.0));
+        pairs.dedup_by(|one, other| one.0 == other.0);
+        Self { pairs }
+    }
 }
 
 impl LabelsBuilder {

@@ -185,17 +185,21 @@ const RESOURCE_SCHEMA: &str = "resource:schema";
 const SCOPE_DROPPED: &str = "scope:dropped";
 const SCOPE_SCHEMA: &str = "scope:schema";
 
+/// The labels that store `attributes`, with `prefix` before their names.
+fn attribute_labels(prefix: &str, attributes: &[(String, Value)]) -> impl Iterator<Item = (String, String)> {
+    attributes.iter().map(move |(name, value)| {
+        let (name, text) = value.to_label(name);
+        ([prefix, &*name].concat(), text.into_owned())
+    })
+}
+
 impl Origin {
     /// Labels of the stream.
     pub fn labels(&self) -> Labels {
         let Self { resource, scope } = self;
-        let mut labels = LabelsBuilder::default();
-        for (prefix, attributes) in [(RESOURCE, &resource.attributes), (SCOPE, &scope.attributes)] {
-            for (name, value) in attributes {
-                let (name, text) = value.to_label(name);
-                labels.set(&format!("{prefix}{name}"), &text);
-            }
-        }
+        let of_resource = attribute_labels(RESOURCE, &resource.attributes);
+        let mut labels =
+            LabelsBuilder::from_iter(of_resource.chain(attribute_labels(SCOPE, &scope.attributes)));
         let dropped =
             [(RESOURCE_DROPPED, resource.dropped_attributes), (SCOPE_DROPPED, scope.dropped_attributes)];
         for (name, count) in dropped.into_iter().filter(|(_, count)| *count > 0) {
@@ -262,12 +266,7 @@ pub fn trace_id_of(body: &[u8]) -> Option<TraceId> {
 impl Span {
     /// Metadata of the row: the attributes as labels.
     pub fn metadata(&self) -> Labels {
-        let mut labels = LabelsBuilder::default();
-        for (name, value) in &self.attributes {
-            let (name, text) = value.to_label(name);
-            labels.set(&name, &text);
-        }
-        labels.build()
+        LabelsBuilder::from_iter(attribute_labels("", &self.attributes)).build()
     }
 
     /// Appends the encoded body of the row.

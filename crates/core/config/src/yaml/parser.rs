@@ -20,6 +20,12 @@ use std::ops::Range;
 const PARSED_BYTES_MAX: usize = 64 << 20;
 const ATTEMPTS_MAX: usize = 100;
 
+/// Aliases may expand to this many scalars and brackets, and to some more for each byte of the text, up to the maximum. Each takes
+/// about 250 bytes.
+const REPLAYED_EVENTS_MIN: usize = 50_000;
+const REPLAYED_EVENTS_PER_BYTE: usize = 16;
+const REPLAYED_EVENTS_MAX: usize = 1_000_000;
+
 /// Parses a text with one document. An empty text is null.
 pub(super) fn document(text: &str, repeated: DuplicateKeyPolicy) -> Result<Tree, Error> {
     let text = without_byte_order_mark(text);
@@ -56,7 +62,7 @@ fn with_base64_map(text: &str, error: &serde_saphyr::Error) -> Option<String> {
 /// The place of an error in the text.
 pub fn documents(text: &str) -> Result<Vec<Tree>, Error> {
     let text = without_byte_order_mark(text);
-    let roots = serde_saphyr::from_multiple_with_options(text, options(DuplicateKeyPolicy::Error))
+    let roots = serde_saphyr::from_multiple_with_options(text, options(text, DuplicateKeyPolicy::Error))
         .map_err(|error| Error::of_parser(&error, text))?;
     Ok(roots.into_iter().map(|root| tree(root, text)).collect())
 }
@@ -76,18 +82,21 @@ fn without_byte_order_mark(text: &str) -> &str {
     base::text_file::without_mark(text)
 }
 
-fn options(repeated: DuplicateKeyPolicy) -> Options {
+fn options(text: &str, repeated: DuplicateKeyPolicy) -> Options {
     // Valid files use one anchor hundreds of times. The budget still bounds the nodes and bytes that aliases expand to.
     let budget = serde_saphyr::budget! { enforce_alias_anchor_ratio: false };
+    let events = (REPLAYED_EVENTS_MIN + text.len() * REPLAYED_EVENTS_PER_BYTE).min(REPLAYED_EVENTS_MAX);
+    let alias_limits = serde_saphyr::alias_limits! { max_total_replayed_events: events };
     serde_saphyr::options! {
         non_finite_float_policy: NonFiniteFloatPolicy::AsString,
         duplicate_keys: repeated,
         budget: budget,
+        alias_limits: alias_limits,
     }
 }
 
 fn root(text: &str, repeated: DuplicateKeyPolicy) -> Result<Spanned<Node>, serde_saphyr::Error> {
-    serde_saphyr::from_str_with_options(text, options(repeated))
+    serde_saphyr::from_str_with_options(text, options(text, repeated))
 }
 
 /// A scalar of a document, and its place in the text.

@@ -202,3 +202,11 @@ fn aliases_are_limited_only_by_what_they_expand_to() {
     let error = parse(&aliases(&"x".repeat(256 << 10), 300)).unwrap_err().to_string();
     assert!(error.contains("ScalarBytes"), "{error:.300}");
 }
+
+#[test]
+fn a_short_text_cannot_expand_to_many_nodes() {
+    let text = |count: usize| format!("- &a [{}]\n{}", ["x"; 1000].join(","), "- *a\n".repeat(count));
+    assert!(parse(&text(50)).is_ok());
+    let error = parse(&text(200)).unwrap_err().to_string();
+    assert!(error.contains("alias replay limit exceeded"), "{error:.300}");
+}

@@ -45,3 +45,14 @@ proptest! {
         prop_assert!(pairs.is_empty());
     }
 }
+
+/// A search for each pair would take minutes.
+#[test]
+fn many_pairs_are_sorted_quickly_and_the_last_value_counts() {
+    let names = Vec::from_iter((0..200_000).map(|number| format!("n{number}")));
+    let pairs =
+        ["old", "new"].into_iter().flat_map(|value| names.iter().map(move |name| (name.as_str(), value)));
+    let labels = Labels::from_pairs(pairs);
+    assert_eq!(labels.iter().count(), names.len());
+    assert!(labels.iter().is_sorted() && labels.iter().all(|(_, value)| value == "new"));
+}
