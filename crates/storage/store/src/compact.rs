@@ -479,6 +479,7 @@ impl Engine {
             signal: self.signal,
             received_ns: received_min_ns.unwrap_or_default()..=received_max_ns.unwrap_or_default(),
             limit_bytes: self.config.tuning.block_bytes.0.max(largest_bytes.unwrap_or(0)),
+            stored_bytes_max: plan::stored_bytes_max(self.memory.merge_bytes),
             is_limited_by_keys: false,
             options: BlockOptions { is_dense, ..self.block_options() },
             deletion: None,

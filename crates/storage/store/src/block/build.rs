@@ -286,10 +286,15 @@ impl BlockBuilder {
         self.keys.as_deref()
     }
 
+    /// Size of the encoded pages, which is most of the object.
+    pub fn stored_bytes(&self) -> u64 {
+        (self.bytes.len() + self.search.len()) as u64
+    }
+
     /// Approximate memory in bytes.
     pub fn held_bytes(&self) -> u64 {
         let templates = self.templates.as_ref().map_or(0, |templates| templates.held_bytes());
-        (self.bytes.len() + self.search.len()) as u64 + self.pending_bytes + templates
+        self.stored_bytes() + self.pending_bytes + templates
     }
 
     /// Bytes of text and structured metadata in the encoded pages.

@@ -38,6 +38,8 @@ pub struct MergeTarget {
     pub received_ns: RangeInclusive<i64>,
     /// A block is finished when it has this many bytes of rows.
     pub limit_bytes: u64,
+    /// A block is also finished at this stored size, because it is held in memory.
+    pub stored_bytes_max: u64,
     /// Whether a block grows beyond `limit_bytes`, until it has nearly as many keys as a key index takes.
     pub is_limited_by_keys: bool,
     /// Encoding of the new blocks. If any input has time slices, the new blocks have them too, whatever the
@@ -321,7 +323,10 @@ impl Merger {
         let is_full = self.builder.as_ref().is_some_and(|builder| {
             let may_grow =
                 self.target.is_limited_by_keys && !builder.keys().is_some_and(BlockKeys::is_nearly_full);
-            builder.raw_bytes() >= self.target.limit_bytes && !may_grow || self.label_bytes >= LABEL_BYTES_MAX
+            let has_all_rows = builder.raw_bytes() >= self.target.limit_bytes && !may_grow;
+            has_all_rows
+                || builder.stored_bytes() >= self.target.stored_bytes_max
+                || self.label_bytes >= LABEL_BYTES_MAX
         });
         if is_full { self.builder.take() } else { None }
     }

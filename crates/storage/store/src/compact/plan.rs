@@ -30,6 +30,14 @@ const COLD_NS: i64 = 2 * HOUR_NS;
 /// On a cold day, the largest block may be this many times larger than the others together.
 const COLD_RATIO: u64 = 4;
 
+/// Stored size of a full block, however little memory there is. A group of old blocks fits into that.
+const STORED_BYTES_MIN: u64 = 40 << 20;
+
+/// Stored size at which a block is full if compactions have `memory_bytes`. Only rows that hardly compress reach it.
+pub fn stored_bytes_max(memory_bytes: u64) -> u64 {
+    memory_bytes.max(STORED_BYTES_MIN)
+}
+
 /// Settings and time for the choice.
 #[derive(Clone, Copy, Debug)]
 pub struct CompactionPolicy<'t> {
@@ -97,6 +105,7 @@ pub fn compatible_blocks(blocks: &[Arc<BlockMeta>], separation_times: &[i64]) ->
 fn is_candidate(meta: &BlockMeta, unmergeable: &HashSet<String>, policy: CompactionPolicy<'_>) -> bool {
     let is_fresh = policy.now_ns.saturating_sub(meta.received_max_ns) < policy.fresh_ns;
     meta.raw_bytes < policy.block_bytes / 2
+        && meta.size_bytes < stored_bytes_max(policy.memory_bytes) / 2
         && (policy.is_forced || !is_fresh)
         && !unmergeable.contains(&meta.name)
 }

@@ -3,12 +3,16 @@
 use super::{CopyStats, PARALLEL_BLOCKS, catalogue, check_none_lost, copy_block, object_sizes};
 use crate::block::BlockMeta;
 use crate::catalogue::{Catalogue, Change, Tombstone};
-use base::Result;
+use base::{Error, Result};
 use bucket::Bucket;
 use futures_util::{StreamExt as _, TryStreamExt as _};
 use model::{BoxFuture, Signal, Tenant};
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
+use tokio::sync::Semaphore;
+
+/// Total size of the blocks that a backup holds at a time, unless a single one is larger.
+const HELD_BYTES_MAX: u64 = 64 << 20;
 
 /// The blocks that a catalogue listed at one moment, in its order. The list never has both a block and its
 /// replacement.
@@ -104,7 +108,8 @@ impl BlockBackup {
         let total_bytes = self.copied_bytes + missing.iter().map(|meta| meta.size_bytes).sum::<u64>();
         let from = &self.from;
         let to = &self.to;
-        let copies = futures_util::stream::iter(missing).map(|meta| copy_block(from, to, meta));
+        let memory = Semaphore::new(HELD_BYTES_MAX as usize);
+        let copies = futures_util::stream::iter(missing).map(|meta| copy_within(&memory, from, to, meta));
         let mut copies = copies.buffered(PARALLEL_BLOCKS);
         while let Some((meta, is_copied)) = copies.try_next().await? {
             if is_copied {
@@ -125,6 +130,18 @@ impl BlockBackup {
         let stats = CopyStats { blocks: self.copied.len() as u64, bytes: self.copied_bytes, present };
         LiveBlocks { blocks, lost, stats }
     }
+}
+
+/// Like [`copy_block`], once `memory`, which counts bytes, has room for the block.
+async fn copy_within(
+    memory: &Semaphore,
+    from: &Bucket,
+    to: &Bucket,
+    meta: Arc<BlockMeta>,
+) -> Result<(Arc<BlockMeta>, bool)> {
+    let permit = memory.acquire_many(meta.size_bytes.min(HELD_BYTES_MAX) as u32).await;
+    let _permit = permit.map_err(|_| Error::bug("the memory of a backup is closed"))?;
+    copy_block(from, to, meta).await
 }
 
 /// Makes the empty bucket `to` a storage with the blocks of `tenant`.

@@ -151,6 +151,7 @@ impl RestoredInputs<'_> {
             signal: output.signal,
             received_ns: output.received_min_ns..=output.received_max_ns,
             limit_bytes: OUTPUT_BYTES,
+            stored_bytes_max: u64::MAX,
             is_limited_by_keys: false,
             options: BlockOptions::default(),
             deletion: None,

@@ -74,6 +74,7 @@ impl BlockContent {
             signal: meta.signal,
             received_ns: meta.received_min_ns..=meta.received_max_ns,
             limit_bytes: u64::MAX,
+            stored_bytes_max: u64::MAX,
             is_limited_by_keys: false,
             options: BlockOptions { layout: self.block.layout(), is_dense: self.block.is_dense() },
             deletion: Some(deletion),

@@ -170,3 +170,11 @@ fn a_merge_passes_only_as_many_rows_as_a_query_can_hold() {
     assert_eq!(with(1200), [0, 1, 3, 4]);
     assert_eq!(with(u64::MAX), [0, 1, 3, 4, 6]);
 }
+
+#[test]
+fn rows_that_hardly_compress_fill_a_block_earlier_in_little_memory() {
+    let blocks = row_of(&[30 << 20; 4]);
+    let with_memory = |memory_bytes| CompactionPolicy { block_bytes: 128 << 20, memory_bytes, ..policy(100) };
+    assert_eq!(chosen(&blocks, with_memory(100 << 20)), [0, 1, 2, 3]);
+    assert!(chosen(&blocks, with_memory(50 << 20)).is_empty());
+}

@@ -4,7 +4,7 @@
 //! Each template is parsed once, and each column that holds a field is read up to its first non-numeric value. A rare line whose fields
 //! cannot be determined from its template is parsed individually.
 
-use super::{JSON, JSON_AND_LOGFMT, LOGFMT, NumericField, UnitRange};
+use super::{BYTES_MAX, JSON, JSON_AND_LOGFMT, LOGFMT, NumericField, UnitRange};
 use crate::line::fields::flat_template::{FlatTemplate, Segment};
 use crate::line::fields::{json, logfmt};
 use crate::line::layout::alphabet::Alphabet;
@@ -142,6 +142,11 @@ impl Fields {
         self.may_have_json |= !json::is_other_format(flat.cursor());
         let is_proved = parser(flat, &mut |name, value| {
             let position = self.by_name.len();
+            // Each name repeats the keys around its field, so the names of a line can be thousands of times longer than the line.
+            let fits_into_bounds = name.len() <= BYTES_MAX;
+            if !fits_into_bounds || position > NAMES_MAX {
+                return;
+            }
             let new = || Field { position, last_parsed: 0, ranges: Some(Vec::new()) };
             let field = self.by_name.entry_ref(name).or_insert_with(new);
             // A field that occurs twice in one template or line gets no ranges, like one that is not numeric.
