@@ -1,5 +1,6 @@
 //! Ports, child processes, rotated logs, schemas and outside corpora for the tests, the benchmarks and the development tasks.
 
+pub mod allocations;
 mod campaign;
 mod child;
 mod corpus;

@@ -88,6 +88,7 @@ fn origins(target: &str) -> &'static [Origin] {
             Files("crates/alerting/alertmanager/src/silence/golden", ".json"),
         ],
         "page" => &[Pages("crates/storage/page/src")],
+        "page_encoders" => &[Tests("crates/storage/page/src")],
         "rule_file" => &[Tests("crates/alerting/rules"), Manual],
         "docker_log" | "log_splitter" | "syslog_message" => &[Tests("crates/sources/agent/src/source")],
         "stack_trace" => {

@@ -130,6 +130,11 @@ impl ByteBudget {
         self.0.peak_bytes.load(Ordering::Relaxed).unsigned_abs()
     }
 
+    /// Lets [`ByteBudget::peak_bytes`] begin again at the current use.
+    pub fn reset_peak(&self) {
+        self.0.peak_bytes.store(self.0.used_bytes.load(Ordering::Relaxed), Ordering::Relaxed);
+    }
+
     /// The limit in bytes.
     pub fn limit_bytes(&self) -> u64 {
         self.0.limit_bytes.unsigned_abs()

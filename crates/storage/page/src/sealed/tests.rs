@@ -1,3 +1,5 @@
+mod allocations;
+
 use super::*;
 use crate::rows::PAGE_BYTES;
 use crate::scan_request::ScanRequest;
