@@ -56,8 +56,10 @@ fn streams_of(inventory: &Inventory) -> LineStreams {
 /// Counts the logs and reads their messages. `share` scales the limits on the number of lines read.
 pub async fn read_within(context: &Context<'_>, inventory: &Inventory, share: f64) -> Result<Logs> {
     let streams = streams_of(inventory);
-    let counted = context.optional("Logs", Box::pin(counts::read(context, &streams)).await)?;
-    let Some(counter) = counted.flatten() else { return Ok(Logs::default()) };
+    let counted = Box::pin(counts::read(context, &streams, counts::services_max(context))).await;
+    let Some(counter) = context.optional("Logs", counted)?.flatten() else { return Ok(Logs::default()) };
+    let derived_bytes = counter.counts.len() * counts::DERIVED_SERIES * context.grid.steps * size_of::<f64>();
+    let Some(()) = context.optional("Logs", context.hold(derived_bytes))? else { return Ok(Logs::default()) };
     context.keep(counter.memory);
     let reads = Reads { context, streams: &streams, counts: &counter.counts, share };
     let (mut groups, levels) = reads.messages(&|_| true).await?;

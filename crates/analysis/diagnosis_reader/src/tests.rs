@@ -460,3 +460,21 @@ async fn an_error_of_one_host_names_it() {
         assert_eq!((&*message.text, message.writer.as_deref()), ("disk failed", expected));
     }
 }
+
+#[tokio::test]
+async fn the_logs_of_the_smallest_services_are_left_out_if_memory_is_short() {
+    let mut world = World::new();
+    // The memory suffices for 100 services.
+    world.reader.memory = ByteBudget::new("test", 12_000_000);
+    world.errors("z-busy", "prod").await;
+    for number in 0..400 {
+        let line = (NOW_NS - MINUTE_NS, b"done".to_vec(), Labels::default());
+        let service = format!("quiet-{number}");
+        world.append(Signal::Line, &[("service_name", service.as_str())], vec![line]).await;
+    }
+    let seen = world.observe().await;
+    assert_eq!(seen.logs.len(), 100, "{:?}", seen.notes);
+    assert!(seen.logs.iter().any(|volume| &*volume.service == "z-busy"));
+    assert!(seen.is_incomplete);
+    assert!(seen.notes.concat().contains("there are too many services"), "{:?}", seen.notes);
+}

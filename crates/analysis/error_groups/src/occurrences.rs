@@ -6,9 +6,14 @@ use exceptions::Exception;
 use model::span::Span;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
-/// The exceptions that spans have recorded so far.
-#[derive(Default)]
+/// The exceptions that spans have recorded so far. All are remembered, so the caller must lease [`Occurrences::held_bytes`].
 pub struct Occurrences(Pairing);
+
+impl Default for Occurrences {
+    fn default() -> Self {
+        Self(Pairing::unlimited())
+    }
+}
 
 impl Occurrences {
     /// Adds an exception that `span` recorded at `ts_ns`. Returns `false` if a span that nests with it has recorded it too.
@@ -31,3 +36,6 @@ impl Occurrences {
         self.0.held_bytes()
     }
 }
+
+#[cfg(test)]
+mod tests;

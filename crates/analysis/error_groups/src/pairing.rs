@@ -156,17 +156,24 @@ pub struct Pairing {
     /// The distinct values of all fields.
     values: HashSet<Arc<str>>,
     value_bytes: usize,
+    /// Whether the owner bounds the memory, so that [`ENTRIES_MAX`] does not apply.
+    is_unlimited: bool,
     pub has_overflowed: bool,
 }
 
 impl Pairing {
+    /// Creates a table that forgets nothing. Its owner must lease [`Pairing::held_bytes`].
+    pub fn unlimited() -> Self {
+        Self { is_unlimited: true, ..Self::default() }
+    }
+
     pub fn held_bytes(&self) -> usize {
         let entry_bytes = self.lines.len() * LINE_BYTES + self.events.len() * EVENT_BYTES;
         entry_bytes + self.tallies.capacity() * size_of::<Tally>() + self.value_bytes
     }
 
     fn has_room(&mut self) -> bool {
-        let has_room = self.lines.len() + self.events.len() < ENTRIES_MAX;
+        let has_room = self.is_unlimited || self.lines.len() + self.events.len() < ENTRIES_MAX;
         self.has_overflowed |= !has_room;
         has_room
     }

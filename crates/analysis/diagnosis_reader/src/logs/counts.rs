@@ -1,8 +1,8 @@
 //! Counts the log lines of each service by level, and those of each instance.
 //!
 //! `read` estimates the volume of each service from the indexes, and leaves out the services that are
-//! blocked, and the largest ones if the total exceeds the budget. It then scans only the times and levels of
-//! the remaining lines, and `Counter` adds them to the steps of the grid.
+//! blocked, and the largest ones if the total exceeds the budget, and the smallest ones if there are too many. It
+//! then scans only the times and levels of the remaining lines, and `Counter` adds them to the steps of the grid.
 
 use super::streams::{LEVELS, LineStreams, affordable, level_position, note_services, selector};
 use crate::context::{Context, Sink};
@@ -25,6 +25,13 @@ use std::sync::Arc;
 const COUNTED_LINES_MAX: f64 = 100e6;
 /// Maximum number of instances whose lines are counted.
 const INSTANCES_MAX: f64 = 2_000.0;
+
+/// Maximum number of services whose logs a diagnosis reads. It has no room for more in its graph.
+const SERVICES_MAX: u64 = 3_000;
+/// Number of series that a service takes besides its counts: for the samples of each level, its volume and its node in the graph.
+pub const DERIVED_SERIES: usize = 17;
+/// Memory of all series of a service in the grid of an hour.
+const SERVICE_BYTES: u64 = 40_000;
 
 /// Lines of each service, in the order of [`LEVELS`].
 pub type Counts = BTreeMap<Name, [Series; 3]>;
@@ -152,8 +159,30 @@ async fn instance_volumes(
     Ok((names.into_iter().map(of_service).collect(), labels))
 }
 
-/// Returns `None` if no service has lines that may be read.
-pub async fn read(context: &Context<'_>, streams: &LineStreams) -> Result<Option<Counter>> {
+/// The number of services whose logs fit into a third of the memory of a diagnosis. It is the same for earlier days, whose grids differ.
+pub fn services_max(context: &Context<'_>) -> usize {
+    (context.reader.memory.limit_bytes() / 3 / SERVICE_BYTES).clamp(1, SERVICES_MAX) as usize
+}
+
+/// Keeps in `services` the `count` with the most lines by their `estimates`, and returns the others.
+fn remove_smallest(
+    services: &mut BTreeSet<Name>,
+    mut estimates: Vec<(Name, f64)>,
+    count: usize,
+) -> BTreeSet<Name> {
+    estimates.retain(|(service, _)| services.contains(service));
+    estimates.sort_by(|a, b| b.1.total_cmp(&a.1));
+    let smallest: BTreeSet<Name> = estimates.into_iter().skip(count).map(|(service, _)| service).collect();
+    services.retain(|service| !smallest.contains(service));
+    smallest
+}
+
+/// Counts the lines of at most `services_max` services. Returns `None` if no service has lines that may be read.
+pub async fn read(
+    context: &Context<'_>,
+    streams: &LineStreams,
+    services_max: usize,
+) -> Result<Option<Counter>> {
     let grid = context.grid;
     let scope = streams.scope.clone();
     let own = streams.clone();
@@ -162,9 +191,13 @@ pub async fn read(context: &Context<'_>, streams: &LineStreams) -> Result<Option
     let (estimates, blocked) =
         context.reader.pool.run(move || estimate(range, &own.scope, &own.all, &limits)).await?;
     note_services(context, "The logs of", &blocked, "were not read, because blocked_queries forbids it");
-    let (services, omitted) = affordable(estimates, COUNTED_LINES_MAX);
+    let (mut services, omitted) = affordable(estimates.clone(), COUNTED_LINES_MAX);
     note_services(context, "The logs of", &omitted, "are too many to read. Choose a shorter range");
-    context.is_incomplete.fetch_or(blocked.len() + omitted.len() > 0, std::sync::atomic::Ordering::Relaxed);
+    let smallest = remove_smallest(&mut services, estimates, services_max);
+    let reason = "were not read, because there are too many services. Choose a namespace";
+    note_services(context, "The logs of", &smallest, reason);
+    let is_incomplete = blocked.len() + omitted.len() + smallest.len() > 0;
+    context.is_incomplete.fetch_or(is_incomplete, std::sync::atomic::Ordering::Relaxed);
     if services.is_empty() {
         return Ok(None);
     }

@@ -42,7 +42,8 @@ impl Demand {
             LineStreams { scope, all: Arc::new(all) }
         };
         let streams = context.reader.pool.run(admit).await?;
-        let Some(counter) = Box::pin(counts::read(context, &streams)).await? else { return Ok([].into()) };
+        let counter = Box::pin(counts::read(context, &streams, counts::services_max(context))).await?;
+        let Some(counter) = counter else { return Ok([].into()) };
         context.keep(counter.memory);
         earlier.logs = counts::volumes(&counter.counts);
         if earlier.has_only_volumes {

@@ -22,7 +22,7 @@ pub async fn read(
     skipped_services: &BTreeSet<Name>,
 ) -> Result<Vec<Requests>> {
     let streams = streams_of(inventory);
-    let Some(counter) = Box::pin(counts::read(context, &streams)).await? else {
+    let Some(counter) = Box::pin(counts::read(context, &streams, usize::MAX)).await? else {
         return Ok(Vec::new());
     };
     let mut line_counts = counter.counts;
