@@ -109,6 +109,8 @@ impl Evaluator<'_> {
             if !is_done {
                 let mut before_ns = i64::MIN;
                 for (step, window) in vector.windows(&samples, is_counter) {
+                    // One series can have a million windows of a million samples each.
+                    check_cancelled()?;
                     self.count_samples(|counts| counts.add_window(step, &window, before_ns));
                     before_ns = window.end_ns;
                     let mut annotate = |annotation: Annotation| {

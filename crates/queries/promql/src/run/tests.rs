@@ -158,3 +158,17 @@ fn a_result_is_bounded_while_it_is_computed() {
         evaluate(store(1, 3), query("sum_over_time(m_total[1y:1s])"), &Limits::default()).unwrap_err();
     assert!(error.message().starts_with("a subquery has 31536"), "{error}");
 }
+
+#[test]
+fn a_dropped_query_ends_within_the_work_on_one_series() {
+    let pool = base::Pool::new(1).unwrap();
+    let engine = MetricEngine::new(Arc::new(MemoryStore::new()), pool.clone());
+    // Evaluating all windows would take hours.
+    let endless = query("max_over_time(quantile_over_time(0.5, vector(time())[2d:1s])[2d:1s])");
+    let limits = Limits::default();
+    block_on(async {
+        let outcome = tokio::time::timeout(Duration::from_secs(3), engine.metrics(endless, &limits)).await;
+        assert!(outcome.is_err());
+        tokio::time::timeout(Duration::from_secs(60), pool.run(|| ())).await.unwrap().unwrap();
+    });
+}
