@@ -19,6 +19,11 @@ impl Completeness {
     /// The read fails if data may be missing.
     pub const REQUIRED: Self = Self(None);
 
+    /// Whether the read fails if data may be missing.
+    pub fn is_required(&self) -> bool {
+        self.0.is_none()
+    }
+
     /// Returns `self` if it accepts incomplete results, and `other` otherwise.
     #[must_use]
     pub fn or(self, other: &Self) -> Self {

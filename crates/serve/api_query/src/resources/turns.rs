@@ -4,10 +4,11 @@
 mod schedule;
 
 use crate::resources::TenantResources;
-use base::Result;
+use base::{Error, Result};
 use futures_util::{FutureExt as _, StreamExt as _};
 use model::{
-    BoxFuture, Completeness, Estimate, RunStream, Select, Selection, StreamQuery, StreamStats, TimeRange,
+    BoxFuture, Completeness, Estimate, PartialResponse, RunStream, Select, Selection, StreamQuery,
+    StreamStats, TimeRange,
 };
 use parking_lot::Mutex;
 use schedule::Schedule;
@@ -123,11 +124,34 @@ impl TurnSelect {
     }
 }
 
+/// Selects for a response that has no place for warnings, such as an export. Unlike the read of a rule, it also fails at a
+/// [doubt](Completeness::report_doubt).
+fn select_without_doubt(store: &dyn Select, mut selection: Selection) -> RunStream {
+    let partial = PartialResponse::default();
+    selection.completeness = partial.completeness();
+    let mut runs = store.select(selection);
+    let mut has_failed = false;
+    Box::pin(futures_util::stream::poll_fn(move |context| {
+        if has_failed {
+            return Poll::Ready(None);
+        }
+        let next = ready!(runs.poll_next_unpin(context));
+        let reason = partial.reasons().into_iter().chain(partial.doubts()).next();
+        has_failed = reason.is_some();
+        Poll::Ready(reason.map(|reason| Err(Error::unavailable(reason))).or(next))
+    }))
+}
+
 impl Select for TurnSelect {
     fn select(&self, mut selection: Selection) -> RunStream {
         self.clip(&mut selection.range);
         selection.completeness = selection.completeness.or(&self.completeness);
-        self.turn.clone().in_turns(self.store.select(selection))
+        let runs = if selection.completeness.is_required() {
+            select_without_doubt(&*self.store, selection)
+        } else {
+            self.store.select(selection)
+        };
+        self.turn.clone().in_turns(runs)
     }
 
     fn streams(&self, mut query: StreamQuery) -> BoxFuture<'_, Result<Vec<StreamStats>>> {

@@ -77,3 +77,33 @@ async fn a_selection_that_collects_missing_data_itself_keeps_it_from_the_respons
     drop(select.select(all));
     assert_eq!(response.reasons(), ["damaged"]);
 }
+
+/// A store without rows that cannot tell whether a node has some.
+struct DoubtingStore;
+
+impl Select for DoubtingStore {
+    fn select(&self, selection: Selection) -> RunStream {
+        selection.completeness.report_doubt("a node may be cut off".to_owned());
+        Box::pin(futures_util::stream::empty())
+    }
+
+    fn streams(&self, _: StreamQuery) -> BoxFuture<'_, Result<Vec<StreamStats>>> {
+        Box::pin(async { Ok(Vec::new()) })
+    }
+}
+
+#[tokio::test]
+async fn a_doubt_fails_only_a_read_that_cannot_warn() {
+    let resources = QueryResources::new(&tenant(), &::limits::Limits::default(), &Readers::default(), "a");
+    let store: Arc<dyn Select> = Arc::new(DoubtingStore);
+    let select = |completeness: Completeness| {
+        let memory = resources.memory.clone();
+        let selection = Selection::new(model::Tenant::single(), model::Signal::Line, TimeRange::ALL, memory);
+        resources.in_turns(&store, 0, completeness).select(selection)
+    };
+    let error = select(Completeness::REQUIRED).next().await.unwrap().err().unwrap();
+    assert_eq!(error.message(), "a node may be cut off");
+    let partial = PartialResponse::default();
+    assert!(select(partial.completeness()).next().await.is_none());
+    assert_eq!(partial.doubts().len(), 1);
+}
