@@ -11,6 +11,7 @@ mod compiled_cache;
 mod expand;
 mod invalid_utf8;
 mod literal;
+mod memory;
 mod sequence;
 mod syntax;
 
@@ -18,7 +19,9 @@ use crate::fields::RegexpPiece;
 use base::{Error, Result};
 use invalid_utf8::ReplacementMatch;
 pub use invalid_utf8::decode_utf8;
+pub use memory::{count_in_total, estimated_bytes, leasing, within_total};
 use regex::bytes::{Captures, Match};
+use regex_syntax::hir::Hir;
 use std::borrow::Cow;
 use std::fmt;
 use std::sync::Arc;
@@ -49,8 +52,9 @@ impl GoRegex {
     /// Compiles an expression that may match any part of a text. `.` does not match a newline.
     ///
     /// # Errors
-    /// [`base::ErrorKind::Invalid`] with the message of Go's parser.
+    /// [`base::ErrorKind::Invalid`] with the message of Go's parser, and the refusals of [`within_total`].
     pub fn new(text: &str) -> Result<Self> {
+        count_in_total(text)?;
         compiled_cache::get_or_compile(text, false, |size_limit_bytes| {
             Self::compile(text, syntax::Flags::default(), size_limit_bytes, |pattern| pattern)
         })
@@ -62,6 +66,7 @@ impl GoRegex {
     /// # Errors
     /// The errors of [`GoRegex::new`].
     pub fn anchored(text: &str) -> Result<Self> {
+        count_in_total(text)?;
         let flags = syntax::Flags { dot_newline: true, ..syntax::Flags::default() };
         compiled_cache::get_or_compile(text, true, |size_limit_bytes| {
             Self::compile(text, flags, size_limit_bytes, |pattern| format!("^(?:{pattern})$"))
@@ -76,12 +81,7 @@ impl GoRegex {
     ) -> Result<Self> {
         let translated = syntax::translate(text, flags).map_err(|e| Error::invalid(e.to_string()))?;
         let too_large = || Error::invalid(format!("error parsing regexp: expression too large: `{text}`"));
-        let hir = regex_syntax::ParserBuilder::new()
-            .utf8(false)
-            .nest_limit(syntax::RUST_NEST_LIMIT)
-            .build()
-            .parse(&translated.pattern)
-            .map_err(|_| too_large())?;
+        let hir = parse_translated(&translated.pattern).ok_or_else(too_large)?;
         let compiled = regex::bytes::RegexBuilder::new(&wrap(translated.pattern))
             .nest_limit(syntax::RUST_NEST_LIMIT)
             .size_limit(size_limit_bytes)
@@ -200,6 +200,16 @@ impl GoRegex {
             out
         })
     }
+}
+
+/// Parses an expression in Rust's syntax; `None` if it exceeds a limit of that parser.
+fn parse_translated(pattern: &str) -> Option<Hir> {
+    regex_syntax::ParserBuilder::new()
+        .utf8(false)
+        .nest_limit(syntax::RUST_NEST_LIMIT)
+        .build()
+        .parse(pattern)
+        .ok()
 }
 
 /// Whether `found` is an empty match inside a multi-byte character. The `regex` crate finds such matches

@@ -17,6 +17,7 @@ use super::ast::Expr;
 use super::lexer::{Lexer, RoundedSize, SIZE_LETTERS};
 use super::token::{Token, Word};
 use base::{Error, Result};
+use model::go_regex::within_total;
 use query_shared::join::JoinedQueries;
 use query_shared::syntax;
 use query_shared::syntax::concrete::{Kind, Node, Recorder};
@@ -89,7 +90,7 @@ fn read(text: &str, tree: Recorder) -> Result<(ParsedExpr, Parser<'_>)> {
         joined: JoinedQueries::default(),
         tree,
     };
-    let mut query = metric::expression(&mut parser)?;
+    let mut query = within_total(|| metric::expression(&mut parser))?;
     if *parser.peek()? != Token::End {
         return Err(parser.syntax_error(&[]));
     }

@@ -15,6 +15,7 @@ use super::lexer::{Lexer, unquoted};
 use super::span::{Span, parse_error};
 use super::token::{Token, TokenKind, Word};
 use base::{Error, Result};
+use model::go_regex::within_total;
 use query_shared::go;
 use query_shared::join::JoinedQueries;
 use query_shared::syntax;
@@ -33,7 +34,7 @@ pub fn parse(text: &str) -> Result<(Expr, JoinedQueries)> {
     if parser.peek()?.kind == TokenKind::End {
         return Err(parser.error(Span::default(), "no expression found in input"));
     }
-    let read = parser.expression()?;
+    let read = within_total(|| parser.expression())?;
     parser.expect_end()?;
     Ok((read.expr, parser.joined))
 }
@@ -44,7 +45,7 @@ pub fn parse(text: &str) -> Result<(Expr, JoinedQueries)> {
 /// [`base::ErrorKind::Invalid`] for a syntax error.
 pub fn concrete_tree(text: &str) -> Result<Vec<Node>> {
     let mut parser = Parser { tree: Recorder::enabled(), ..Parser::new(text)? };
-    parser.expression()?;
+    within_total(|| parser.expression())?;
     parser.expect_end()?;
     Ok(parser.tree.finish())
 }
@@ -56,8 +57,10 @@ pub fn concrete_tree(text: &str) -> Result<Vec<Node>> {
 pub fn parse_selector(text: &str) -> Result<Selector> {
     let mut parser = Parser::new(text)?;
     let selector = match parser.peek()?.kind {
-        TokenKind::Identifier | TokenKind::MetricIdentifier => parser.selector()?,
-        TokenKind::Word(word) if word == Word::OpenBrace || word.is_metric() => parser.selector()?,
+        TokenKind::Identifier | TokenKind::MetricIdentifier => within_total(|| parser.selector())?,
+        TokenKind::Word(word) if word == Word::OpenBrace || word.is_metric() => {
+            within_total(|| parser.selector())?
+        }
         _ => return Err(parser.unexpected()),
     };
     parser.expect_end()?;

@@ -12,6 +12,7 @@ use super::ast::{Expr, Field, Hint, Literal, MetricsExpr, Query};
 use super::lexer::Lexer;
 use super::token::{Token, Word};
 use base::{Error, Result};
+use model::go_regex::within_total;
 use query_shared::join::JoinedQueries;
 use query_shared::syntax;
 use query_shared::syntax::concrete::{Kind, Node, Recorder};
@@ -48,7 +49,7 @@ fn read(text: &str, tree: Recorder) -> Result<(Query, Parser<'_>)> {
         joined: JoinedQueries::default(),
         tree,
     };
-    let mut expr = parser.query_expr()?;
+    let mut expr = within_total(|| parser.query_expr())?;
     let hints = parser.hints()?;
     if let (Expr::Metrics(expr), Some(hint)) =
         (&mut expr, hints.iter().find(|hint| hint.name == "extrapolate"))

@@ -221,7 +221,7 @@ fn selectors(
         );
         return Err(HttpError::bad_request(text));
     }
-    selectors.into_iter().map(parse).collect()
+    model::go_regex::within_total(|| selectors.into_iter().map(parse).collect())
 }
 
 fn flag(request: &QueryRequest, name: &str) -> HttpResult<bool> {

@@ -11,13 +11,18 @@ use crate::resources::turns::Readers;
 use crate::resources::{QueryResources, TenantResources};
 use api_common::context::Context;
 use api_common::error::{HttpError, HttpResult};
+use api_common::request_resources::SMALL_BODY_BYTES_MAX;
 use api_common::shutdown::ShutdownSignal;
 use api_common::tenant::Tenants;
+use axum::body::{Body, Bytes, HttpBody as _};
 use axum::extract::{FromRequestParts as _, Request, State};
 use axum::middleware::Next;
-use axum::response::Response;
+use base::Lease;
+use futures_util::StreamExt as _;
 use hashbrown::HashMap;
 use http::StatusCode;
+use http_body_util::BodyExt as _;
+use model::go_regex;
 use parking_lot::Mutex;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -26,6 +31,9 @@ use tokio::sync::oneshot;
 
 /// Message of the 503 response for queries that are aborted by a shutdown.
 const STOPPING_TEXT: &str = "the server is stopping; retry when it has started";
+
+/// Size of a body beyond which the rest is left to the handler, which refuses a query that large.
+const BODY_BYTES_MAX: usize = 10 << 20;
 
 /// Running queries, and requests that wait until they may run. Clones share them.
 #[derive(Clone)]
@@ -172,8 +180,8 @@ impl Drop for QuerySlot {
     }
 }
 
-/// Middleware that waits for a slot, then runs the handler until it responds, the tenant's `query_timeout` is over, the client
-/// leaves or the server stops.
+/// Middleware that reads the body and waits for a slot, then runs the handler until it responds, the tenant's
+/// `query_timeout` is over, the client leaves or the server stops.
 pub async fn wait_for_slot(State(queue): State<QueryQueue>, request: Request, next: Next) -> HttpResult {
     let shutdown = request.extensions().get().cloned().unwrap_or_else(ShutdownSignal::never);
     until_shutdown(shutdown, run(queue, request, next)).await
@@ -189,22 +197,46 @@ async fn until_shutdown(mut shutdown: ShutdownSignal, query: impl Future<Output 
 async fn run(queue: QueryQueue, request: Request, next: Next) -> HttpResult {
     let (mut parts, body) = request.into_parts();
     let tenants = Tenants::from_request_parts(&mut parts, &queue.0.context).await?;
+    let limits = limits::strictest(queue.0.context.limits(), &tenants);
+    let timeout = limits.query_timeout.duration();
+    // The body comes before the slot, so that a stalled client holds up no other query.
+    let tenant = tenants.all().first().ok_or_else(|| base::Error::bug("a query without a tenant"))?;
+    let mut body_memory = queue.0.context.request_resources(tenant).memory.lease(0)?;
+    let body = within(timeout, read_body(body, &mut body_memory)).await??;
     let arrived = Instant::now();
     let slot = Arc::new(queue.slot(&tenants).await?);
-    let limits = limits::strictest(queue.0.context.limits(), &tenants);
     let resources = QueryResources::new(&slot.resources, &limits, &queue.0.readers, &slot.tenants);
     let memory = ReplyMemory(resources.reply_memory.clone());
+    let regex_memory = resources.memory.lease(0)?;
     parts.extensions.insert(resources.with_queue_time(arrived.elapsed()));
     // The reference is weak, so that the slot outlives the handler only if an export keeps it.
     parts.extensions.insert(Arc::downgrade(&slot));
-    let response = within(limits.query_timeout.duration(), next.run(Request::from_parts(parts, body)));
-    let mut response = response.await?;
+    let response = go_regex::leasing(regex_memory, next.run(Request::from_parts(parts, body)));
+    let mut response = within(timeout, response).await?;
     response.extensions_mut().insert(memory);
     Ok(response)
 }
 
+/// Returns `body` once all of it has arrived. A small one takes no `memory`, so that it can wait while queries use all of that.
+async fn read_body(mut body: Body, memory: &mut Lease) -> HttpResult<Body> {
+    let mut content = Vec::new();
+    while let Some(frame) = body.frame().await {
+        let frame =
+            frame.map_err(|error| HttpError::bad_request(format!("cannot read the request: {error}")))?;
+        content.extend_from_slice(&frame.into_data().unwrap_or_default());
+        if content.len() as u64 > SMALL_BODY_BYTES_MAX {
+            memory.resize(content.capacity() as u64)?;
+        }
+        if content.len() > BODY_BYTES_MAX && !body.is_end_stream() {
+            let start = futures_util::stream::iter([Ok(Bytes::from(content))]);
+            return Ok(Body::from_stream(start.chain(body.into_data_stream())));
+        }
+    }
+    Ok(Body::from(content))
+}
+
 /// Ends `query` after `timeout`, unless that is zero.
-async fn within(timeout: Duration, query: impl Future<Output = Response>) -> HttpResult {
+async fn within<T>(timeout: Duration, query: impl Future<Output = T>) -> HttpResult<T> {
     if timeout.is_zero() {
         return Ok(query.await);
     }

@@ -26,6 +26,7 @@ use ingest_rules::stored::TEXT_BYTES;
 use ingest_rules::{HashKey, IngestRule, RuleSet};
 use limits::Limits;
 use model::attribute::TextType;
+use model::go_regex::within_total;
 use model::time::rfc3339;
 use model::{
     BoxFuture, Labels, MatchOp, Matcher, RowColumns, Select, Selection, Signal, StreamStats, Tenant,
@@ -149,7 +150,7 @@ impl Preview {
         let key = self.hash_key.clone();
         rules.iter_mut().for_each(|rule| rule.disabled = false);
         let compile = move || {
-            RuleSet::compile(&rules, &key)?;
+            within_total(|| RuleSet::compile(&rules, &key))?;
             RuleSet::compile(&rules, &HashKey::new(PREVIEW_KEY))
         };
         let rules = Arc::new(self.pool.run(compile).await??);

@@ -2,12 +2,10 @@
 //! query can have thousands.
 
 use base::{Error, Result};
-use model::go_regex::GoRegex;
+use model::go_regex::estimated_bytes;
 use model::{BoxFuture, Tenant};
 use parking_lot::Mutex;
 use query_shared::go::unquote;
-use regex_automata::meta::Regex;
-use regex_automata::util::syntax;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -18,9 +16,6 @@ pub const QUERY_BYTES_MAX: u64 = 32 << 20;
 /// compiled stages.
 const QUERY_BYTES: u64 = 1024;
 const TEXT_FACTOR: u64 = 16;
-
-/// Memory of a regular expression besides its automata.
-const REGEX_BYTES: u64 = 2048;
 
 /// One lock for each tenant that is currently compiling a query.
 static TURNS: Mutex<BTreeMap<Tenant, Arc<tokio::sync::Mutex<()>>>> = Mutex::new(BTreeMap::new());
@@ -49,7 +44,7 @@ fn turn_of(tenant: &Tenant) -> Arc<tokio::sync::Mutex<()>> {
     turns.entry(tenant.clone()).or_default().clone()
 }
 
-/// Memory that `query`, in any of the three languages, takes when it is compiled. This compiles its regular expressions one at a time, so
+/// Memory that `query`, in any of the three languages, takes when it is compiled. This parses its regular expressions, so
 /// it belongs in [`compile_in_turn`].
 ///
 /// # Errors
@@ -60,7 +55,7 @@ pub fn query_memory_bytes(query: &str) -> Result<u64> {
     let mut bytes = QUERY_BYTES + TEXT_FACTOR * query.len() as u64;
     while bytes <= QUERY_BYTES_MAX {
         let Some(text) = regexes.next() else { return Ok(bytes) };
-        bytes += text.len() as u64 + regex_bytes(&text);
+        bytes = (bytes + text.len() as u64).saturating_add(regex_bytes(&text));
     }
     Err(Error::limit(format!(
         "the query would take at least {bytes} bytes of memory with its compiled regular expressions, but the limit is \
@@ -98,12 +93,7 @@ fn regex_bytes(text: &str) -> u64 {
     if !text.contains(['.', '*', '+', '?', '|', '[', '(', '{', '\\']) {
         return 0;
     }
-    let Ok(regex) = GoRegex::anchored(text) else { return 0 };
-    let mut builder = Regex::builder();
-    builder.configure(Regex::config().utf8_empty(false).nfa_size_limit(None));
-    builder.syntax(syntax::Config::new().utf8(false).nest_limit(u32::MAX));
-    let automata = builder.build(regex.compiled().as_str());
-    automata.map_or(QUERY_BYTES_MAX, |automata| REGEX_BYTES + automata.memory_usage() as u64)
+    estimated_bytes(text)
 }
 
 #[cfg(test)]

@@ -7,6 +7,7 @@ use crate::ast::{
 use crate::capture;
 use crate::token::{Flag, Function, Token, Word};
 use base::Result;
+use model::go_regex::count_in_total;
 use query_shared::join::trace_id;
 use query_shared::syntax::concrete::Kind;
 use query_shared::syntax::{Position, parse_error};
@@ -40,17 +41,23 @@ impl<'t> Parser<'t> {
         };
         let mark = self.tree.mark();
         self.next()?;
-        let mut any = vec![self.line_operand()?];
+        let mut any = vec![self.line_operand(op)?];
         while self.take(Word::Or)? {
-            any.push(self.line_operand()?);
+            any.push(self.line_operand(op)?);
         }
         self.tree.wrap(mark, Kind::Stage);
         Ok(Some(Stage::LineFilter(LineFilter { op, any })))
     }
 
-    fn line_operand(&mut self) -> Result<LineOperand> {
+    fn line_operand(&mut self, op: LineOp) -> Result<LineOperand> {
         match self.peek()? {
-            Token::Text(_) => Ok(LineOperand::Text(self.expect_text()?)),
+            Token::Text(_) => {
+                let text = self.expect_text()?;
+                if matches!(op, LineOp::Regex | LineOp::NotRegex) {
+                    count_in_total(&text)?;
+                }
+                Ok(LineOperand::Text(text))
+            }
             Token::Function(Function::Ip) => {
                 self.next()?;
                 Ok(LineOperand::Ip(self.ip_pattern()?))

@@ -18,6 +18,7 @@ mod parse_conformance;
 mod parse_scripts;
 mod pipelines;
 mod promql_scripts;
+mod regex_memory;
 mod scripts;
 mod tables;
 mod trace_scripts;

@@ -167,7 +167,9 @@ impl RuleFilter {
             files: all("file"),
             groups: all("rule_group"),
             names: all("rule_name"),
-            selectors: params.all("match[]").map(parse).collect::<HttpResult<_>>()?,
+            selectors: model::go_regex::within_total(|| {
+                params.all("match[]").map(parse).collect::<HttpResult<_>>()
+            })?,
             exclude_alerts,
         })
     }

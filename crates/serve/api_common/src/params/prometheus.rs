@@ -111,7 +111,7 @@ pub fn selectors(params: &Params) -> HttpResult<Vec<Vec<model::Matcher>>> {
         }
         Ok(matchers)
     };
-    params.all("match[]").map(parse).collect()
+    model::go_regex::within_total(|| params.all("match[]").map(parse).collect())
 }
 
 #[cfg(test)]

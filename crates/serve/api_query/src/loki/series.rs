@@ -3,6 +3,7 @@
 use crate::loki::selector;
 use crate::{QueryRequest, limits};
 use api_common::error::HttpResult;
+use model::go_regex::within_total;
 use model::{Labels, Signal};
 use std::collections::BTreeSet;
 
@@ -11,7 +12,8 @@ pub async fn series(request: QueryRequest) -> HttpResult {
     let params = &request.params;
     let range = params.range(request.now_ns)?;
     let texts: BTreeSet<_> = params.all("match").chain(params.all("match[]")).collect();
-    let selectors = texts.into_iter().map(selector::matchers_or_all).collect::<HttpResult<Vec<_>>>()?;
+    let parse_all = || texts.into_iter().map(selector::matchers_or_all).collect::<HttpResult<Vec<_>>>();
+    let selectors = within_total(parse_all)?;
     let range = limits::clamp_range(range, &request.limits(), request.now_ns)?;
     let mut streams = request.streams(Signal::Line, range, selectors.first().unwrap_or(&Vec::new())).await?;
     for matchers in selectors.iter().skip(1) {

@@ -13,6 +13,7 @@ use axum::extract::{Request, State};
 use axum::response::{IntoResponse as _, Response};
 use base::{Error, Result};
 use http::header;
+use model::go_regex::within_total;
 use model::{Labels, LabelsBuilder, MatchOp};
 use std::collections::BTreeMap;
 use wire::WireError;
@@ -42,7 +43,7 @@ pub async fn read(
     let reader = reader::of_request(request.uri().path(), request.headers());
     let body = to_bytes(request.into_body(), REQUEST_BYTES_MAX).await;
     let body = body.map_err(|error| HttpError::bad_request(format!("cannot read the request: {error}")))?;
-    let request = decode(&body).map_err(|error| HttpError::bad_request(error.to_string()))?;
+    let request = within_total(|| decode(&body).map_err(|error| HttpError::bad_request(error.to_string())))?;
     let store = resources.in_turns(
         &reader::recording(
             &context,

@@ -2,7 +2,7 @@ use super::*;
 use ::limits::Limits;
 use api_common::shutdown::ShutdownSender;
 use axum::Extension;
-use axum::body::Body;
+use axum::response::Response;
 use axum::routing::get;
 use base::unit::{ByteSize, Period};
 use base::{ErrorKind, Pool};
@@ -56,8 +56,12 @@ impl App {
     }
 
     fn ask_until(&self, tenant: &str, shutdown: ShutdownSignal) -> JoinHandle<Response> {
+        self.send(tenant, shutdown, Body::empty())
+    }
+
+    fn send(&self, tenant: &str, shutdown: ShutdownSignal, body: Body) -> JoinHandle<Response> {
         let request = Request::get("/").header("X-Scope-OrgID", tenant).extension(shutdown);
-        let response = self.router.clone().oneshot(request.body(Body::empty()).unwrap());
+        let response = self.router.clone().oneshot(request.body(body).unwrap());
         tokio::spawn(async { response.await.unwrap() })
     }
 
@@ -184,4 +188,27 @@ async fn exports_keep_their_slots_and_leave_some_to_queries() {
     assert_eq!(queue.0.state.lock().running, 2);
     drop(exports);
     assert!(export("a").is_some());
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_stalled_body_holds_no_slot_and_ends_at_the_timeout() {
+    let mut app = App::new(&context(1, 100));
+    let body = Body::from_stream(futures_util::stream::pending::<Result<Vec<u8>, axum::Error>>());
+    let stalled = app.send("a", ShutdownSignal::never(), body);
+    assert_eq!(app.started().await.len(), 0);
+    let other = app.ask("a");
+    assert_eq!(app.started().await.len(), 1);
+    assert_eq!(other.await.unwrap().status(), 200);
+    assert_eq!(stalled.await.unwrap().status(), 504);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_large_body_takes_memory() {
+    let memory = base::ByteBudget::new("server's query", 100 << 20);
+    let context = context(1, 100).with(|parts| parts.core.query_memory = memory.clone());
+    let mut app = App::new(&context);
+    let _large = app.send("a", ShutdownSignal::never(), Body::from(vec![0_u8; 2 << 20]));
+    let running = app.started().await;
+    assert_eq!(running.len(), 1);
+    assert!(memory.used_bytes() > 1 << 20);
 }

@@ -3,6 +3,7 @@
 use super::{Content, IngestRuleStore, PARSED_FACTOR, RuleList, SaveTimes};
 use crate::{HashKey, IngestRule, RuleSet, configured_rules};
 use base::{Error, ErrorKind, Result};
+use model::go_regex::within_total;
 use model::{BoxFuture, Tenant};
 use quota::{Limit, ObjectKind};
 use serde_json::json;
@@ -125,7 +126,9 @@ impl IngestRuleStore {
                 self.check_growth(tenant, &before, content.rules.len(), text.len() as u64)?;
                 let all = self.after_file_rules(tenant, &before, content.rules)?;
                 let key = key.clone();
-                base::task::run_blocking(move || RuleSet::compile(&all, &key).map(drop)).await?;
+                // Only a change is bounded: refusing rules that are already stored would stop all pushes.
+                let check = move || within_total(|| RuleSet::compile(&all, &key).map(drop));
+                base::task::run_blocking(check).await?;
             }
             if !turn.replace(before.version, text.as_bytes()).await? {
                 return Ok(None);
