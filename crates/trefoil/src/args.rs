@@ -108,7 +108,7 @@ pub enum Command {
     Explain(ExplainOptions),
     /// Show the contents of a block and the size of its parts
     Inspect(InspectOptions),
-    /// Show which data retention would delete: `trefoil retention --dry-run`
+    /// Preview and change the retention: `trefoil retention set 30d`
     Retention(RetentionOptions),
     /// Flush the server, and back up all data to a folder or bucket; later runs are incremental: `trefoil backup /mnt/backup`
     Backup(BackupOptions),
@@ -584,7 +584,11 @@ pub struct ExplainOptions {
 
 /// `trefoil retention`
 #[derive(Clone, Debug, ClapArgs)]
+#[command(args_conflicts_with_subcommands = true)]
 pub struct RetentionOptions {
+    #[command(subcommand)]
+    #[allow(missing_docs)]
+    pub command: Option<admin::RetentionCommand>,
     /// Show what would be deleted, and delete nothing
     #[arg(long)]
     pub dry_run: bool,

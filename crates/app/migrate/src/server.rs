@@ -31,6 +31,8 @@ pub struct LoadedConfig {
     pub config: Config,
     /// The product that the file is written for.
     pub product: Product,
+    /// Whether the sources decide the retention, so that the one that the installation stores does not apply.
+    pub names_retention: bool,
     /// Keys without effect, each with the reason.
     pub warnings: Vec<String>,
     /// Warnings about settings that have an effect, but probably not the intended one.
@@ -151,7 +153,11 @@ pub(crate) fn resolve(sources: &Sources<'_>, original: &Value) -> Result<(Loaded
     // Passwords protect nothing unless every request needs one or a token.
     config.trefoil.require_token |=
         !config.trefoil.basic_auth_users.is_empty() || config.trefoil.sign_in.is_enabled();
-    Ok((LoadedConfig { config, product, warnings, notes, derived_limits, shared_limits }, file))
+    let names_retention = crate::retention::is_named(&file, product);
+    Ok((
+        LoadedConfig { config, product, names_retention, warnings, notes, derived_limits, shared_limits },
+        file,
+    ))
 }
 
 /// Returns a warning for each key of `--set` to which a flag of another product gives a different value. The

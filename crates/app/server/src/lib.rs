@@ -52,6 +52,7 @@ mod span_metrics_alert;
 mod stop_signal;
 mod storage;
 mod stored_ingest_rules;
+mod stored_retention;
 mod stores;
 mod usage_records;
 
@@ -64,4 +65,5 @@ pub use lifecycle::RELOADED_KEYS;
 pub use process::{RunningServer, ServerOptions, start};
 pub use runtime_limits::RuntimeLimits;
 pub use stop_signal::{StopSignals, stop_signal};
+pub use stored_retention::with_stored_retention;
 pub use stores::StartupProgress;

@@ -9,6 +9,7 @@ use crate::runtime_limits::RuntimeLimits;
 use crate::services::{self, Foundation, RunningServices};
 use crate::stop_signal::StopSignals;
 use crate::storage::{create_data_directory, open_bucket, unless_refused};
+use crate::stored_retention::StoredRetention;
 use crate::stores::{StartupProgress, Stores};
 use anyhow::Result;
 use api::context::{Build, Context, LogLevel};
@@ -77,13 +78,15 @@ async fn start_all(options: ServerOptions) -> Result<RunningServer> {
     let (bucket, bucket_move) = open_bucket(&config, &registry, &clock).await?;
     installation.confirm_retention(&mut config, &bucket).await?;
     let config = Arc::new(config);
-    let limits = RuntimeLimits::with_tenancy(&config, &shared_limits, tenancy.clone())?;
+    let names_retention = config.compactor.retention_enabled || installation.load()?.names_retention;
+    let limits = RuntimeLimits::with_tenancy(&config, &shared_limits, tenancy.clone(), names_retention)?;
     limits.follow_file(config.runtime_config.period.duration(), &registry);
     let release = format!("{} (commit {:.12})", build.version, build.revision);
     let mut node =
         unless_refused(&bucket, Box::pin(ClusterNode::open(&config, &bucket, &registry, release))).await?;
     node.take_part_in(bucket_move);
-    node.retention().set_own(limits.watch_retention());
+    let retention =
+        StoredRetention::start(&node, &limits, &bucket, installation.product(), registry.warnings());
     let pins = Arc::new(pins::PinStore::new(Documents::open(&bucket, StateKind::Pins)));
     let shared = SharedResources::new(
         config.clone(),
@@ -119,6 +122,7 @@ async fn start_all(options: ServerOptions) -> Result<RunningServer> {
         pool,
         bucket,
         limits,
+        retention,
         tenancy,
         node,
         stores,
@@ -172,6 +176,11 @@ impl RunningServer {
     /// The data directory.
     pub fn data(&self) -> &Path {
         &self.data
+    }
+
+    /// The limit on the size of all stored data, if there is one.
+    pub fn size_limit(&self) -> Option<base::unit::ByteSize> {
+        self.services.size_limit()
     }
 
     /// Follows the start of the stores.

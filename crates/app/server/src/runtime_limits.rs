@@ -300,10 +300,11 @@ impl Snapshot {
         let single = LimitSet::new(defaults.clone(), overrides, is_enabled);
         let mut shared_defaults = defaults.clone();
         shared_limits.iter().for_each(|limit| limit.apply(&mut shared_defaults));
-        let shared = if shared_defaults == *defaults {
+        let shared = if shared_defaults == *defaults && !defaults.accepts_any_age() {
             single.clone()
         } else {
-            let overrides = parse(&shared_defaults)?.0;
+            let mut overrides = parse(&shared_defaults)?.0;
+            overrides.values_mut().chain([&mut shared_defaults]).for_each(Limits::bound_age);
             LimitSet::new(shared_defaults, overrides, is_enabled)
         };
         let overrides =

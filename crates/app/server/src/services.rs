@@ -24,7 +24,7 @@ use api::own_changes::OwnChanges;
 use auth::Tenancy;
 use auth::audit::AuditLog;
 use auth::token::SharedTokens;
-use backup::older_blocks::{self, MissingRows};
+use backup::older_blocks;
 use base::metrics::Registry;
 use base::{Clock, Pool};
 use bucket::Bucket;
@@ -62,6 +62,8 @@ pub struct Foundation {
     pub bucket: Bucket,
     /// Limits of each tenant.
     pub limits: Arc<RuntimeLimits>,
+    /// The retention that the installation stores.
+    pub retention: Arc<crate::stored_retention::StoredRetention>,
     /// Whether the server has several tenants.
     pub tenancy: Tenancy,
     /// Membership of a cluster.
@@ -83,7 +85,17 @@ impl Foundation {
     fn retention_reporter(&self, pins: Arc<pins::PinStore>) -> Arc<RetentionReporter> {
         let Self { current, limits, node, bucket, .. } = self;
         let agreed = node.retention().clone();
-        Arc::new(RetentionReporter::new(current.subscribe(), limits.clone(), agreed, bucket.clone(), pins))
+        let stored = self.retention.clone();
+        let stores = self.stores.shared();
+        Arc::new(RetentionReporter::new(
+            current.subscribe(),
+            limits.clone(),
+            agreed,
+            stored,
+            stores,
+            bucket.clone(),
+            pins,
+        ))
     }
 
     fn follow_access_labels(&self, access: &Access, rules: &RuleServices, span_metrics: &Arc<SpanMetrics>) {
@@ -125,6 +137,11 @@ impl RunningServices {
         let _ = tokio::time::timeout(LAST_COUNTS_TIMEOUT, self.span_metrics.finish()).await;
     }
 
+    /// The limit on the size of all stored data, if there is one.
+    pub fn size_limit(&self) -> Option<base::unit::ByteSize> {
+        self.reloaded.limits.size_limit()
+    }
+
     /// Ends all services. The stores must still accept their last samples.
     pub async fn shutdown(&self) {
         self.consumers.shutdown().await;
@@ -150,7 +167,7 @@ pub async fn start(
 ) -> Result<(Context, RunningServices, Arc<Handoff>)> {
     let Foundation { config, clock, registry, pool, bucket, limits, tenancy, node, stores, .. } = foundation;
     let (mut by_signal, handoff) = node.connect(stores, pool, registry);
-    let older_blocks = copy_older_blocks(foundation, &mut by_signal).await?;
+    copy_older_blocks(foundation, &mut by_signal).await?;
     if node.shares_targets() {
         node.sources().connect(&mut by_signal);
     }
@@ -168,7 +185,7 @@ pub async fn start(
         start_alerting(foundation, &core, &shared, &span_metrics, objects.as_ref(), watched_rule_files)?;
     let SharedWithRuler { detail, pins, marks, usage, own_changes, ingest_rules, tenant_rules, .. } = shared;
     let alert_labels = distributor.external_labels();
-    let cluster = watch_health(foundation, &core, older_blocks, distributor);
+    let cluster = watch_health(foundation, &core, distributor);
     let access = open_access(foundation, &core)?;
     crate::daily_export::start(&core, limits, bucket, stores, node, cluster.clone())?;
     let metadata = keep_metric_metadata(&core, bucket, &stores.shared().metrics)?;
@@ -216,7 +233,6 @@ pub async fn start(
 fn watch_health(
     Foundation { current, tenancy, node, stores, time, .. }: &Foundation,
     core: &Core,
-    older_blocks: Option<Arc<MissingRows>>,
     distributor: AlertDistributor,
 ) -> Arc<HttpCluster> {
     let alerts = OperatorAlerts::new(core, tenancy, distributor);
@@ -225,17 +241,14 @@ fn watch_health(
         history: ProcessHistory::start(core),
         config: current.subscribe(),
     };
-    let cluster = Arc::new(HttpCluster::new(node, stores.clone(), older_blocks, time.clone(), reports));
+    let cluster = Arc::new(HttpCluster::new(node, stores.clone(), time.clone(), reports));
     health_alerts::start(core, alerts, cluster.clone());
     cluster
 }
 
-/// Starts moving older blocks from a local disk to the object store, if needed. Until that ends, reads
+/// Adds the server's earlier directory to the object store, unless a move does. Until that ends, reads
 /// through `by_signal` report the missing data.
-async fn copy_older_blocks(
-    foundation: &Foundation,
-    by_signal: &mut PerSignal<SignalStore>,
-) -> Result<Option<Arc<MissingRows>>> {
+async fn copy_older_blocks(foundation: &Foundation, by_signal: &mut PerSignal<SignalStore>) -> Result<()> {
     let Foundation { config, bucket, node, stores, .. } = foundation;
     let own_stores = stores.by_signal().map(|store| store.operate).into_values().into();
     let views = by_signal.values_mut().into_iter().map(|store| &mut store.select).collect();

@@ -65,12 +65,16 @@ pub async fn open_bucket(
     registry: &Registry,
     clock: &Clock,
 ) -> Result<(Bucket, Option<Arc<Move>>)> {
+    wait_for_check(bucket::prepare_move(config)).await?;
     let bucket = Bucket::open(config, registry)?;
     bucket.set_clock(clock.clone());
-    let bucket_move = bucket.join_move(registry.warnings());
+    let bucket_move = bucket.join_move(registry.warnings(), store::catalogued_names);
     if let Some(bucket_move) = bucket_move.clone() {
         wait_for_check(bucket_move.check()).await?;
-        base::task::spawn("bucket_move", async move { bucket_move.run().await });
+        base::task::spawn("bucket_move", async move {
+            bucket_move.run().await;
+            bucket_move.keep_arrival().await;
+        });
     }
     refuse_empty_successor(config, &bucket).await?;
     bucket.open_local_copy(config)?;

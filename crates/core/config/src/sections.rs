@@ -36,8 +36,9 @@ settings! {
         /// After `SIGTERM` the server keeps serving for this long while `/ready` fails, so that load balancers can drain it.
         shutdown_delay: Period = Period(0),
         /// Limit beyond which the oldest data of each signal is deleted: an age (`30d`), a size (`200GB`), both (`30d or 200GB`), or
-        /// `forever`. As a section, it has such a value for `logs`, `metrics`, `traces` or their `default`, and may have the `free_space` of
-        /// the disk. It sets `compactor.retention_enabled` and the periods and sizes that need it. Empty: those keys decide.
+        /// `forever`. As a section, it has such a value for `logs`, `metrics`, `traces` or their `default`, and may have the `total` size of
+        /// all three and the `free_space` of the disk. It sets `compactor.retention_enabled` and the periods and sizes that need it.
+        /// Empty: those keys decide, and without them the retention that the installation has stored.
         retention: Retention = Retention::default(),
         /// Network addresses and limits of connections.
         server: ServerConfig,
@@ -309,8 +310,8 @@ settings! {
         /// Time during which a delete request can be cancelled. The data is hidden at once, and removed from storage after this time.
         delete_request_cancel_period: Period = Period(24 * HOUR_NS),
         /// Delete blocks when all their data is older than the tenant's retention period in `limits_config`: `retention_period` for logs,
-        /// `compactor_blocks_retention_period` for metrics, `block_retention` for traces. If `false`, data is kept forever. The key
-        /// `retention` turns it on.
+        /// `compactor_blocks_retention_period` for metrics, `block_retention` for traces. A stated `false` keeps data forever. The key
+        /// `retention` turns it on, and so does a stored retention.
         retention_enabled: bool = false,
         /// Maximum size of the metrics of all tenants in long-term storage; 0 means no limit. Beyond it the blocks with the oldest
         /// samples are deleted. Requires `retention_enabled`.

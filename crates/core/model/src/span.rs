@@ -399,9 +399,9 @@ fn take_u32(input: &mut &[u8]) -> Option<u32> {
 }
 
 /// Returns the length to which a span's `exception.stacktrace` is truncated, given the value of
-/// `ingestion_max_attribute_bytes`. The default of 2 KB would cut off Java's root cause and Python's
+/// `ingestion_max_attribute_bytes`. Tempo's default of 2 KB would cut off Java's root cause and Python's
 /// innermost frames, so it is raised to 32 KB. Limits do not record whether a value was set explicitly, so 2
-/// KB always counts as the default.
+/// KB always counts as that default.
 pub fn stack_trace_bytes_max(attribute_bytes_max: u64) -> u64 {
     if attribute_bytes_max == 2048 { 32 << 10 } else { attribute_bytes_max }
 }

@@ -102,8 +102,8 @@ impl AdmittedRows for AdmittedLines {
         metrics::count(context.registry(), &push.tenant, self);
         if let Some((lines, name)) = &self.ambiguous_metadata {
             let example = format!(
-                "the line is stored, but with only one value of {name:.200}, which is the stored name of several attributes of \
-                 the record or its resource; rename one of them"
+                "the line is stored, but {name:.200} is the stored name of several attributes of the record or its resource, so the \
+                 other values have a suffix such as _2; rename one of them"
             );
             push.note_discard(context, Signal::Line, metrics::AMBIGUOUS_METADATA, *lines, &example);
         }

@@ -245,6 +245,12 @@ impl Context {
         reloaded.unwrap_or_else(|| self.config().clone())
     }
 
+    /// Like [`Context::reloaded_config`], with the stored retention if that applies.
+    pub fn retention_config(&self) -> Arc<Config> {
+        let retention = self.services().retention.as_ref();
+        retention.map_or_else(|| self.reloaded_config(), |retention| retention.config())
+    }
+
     /// See [`Core::stores`].
     pub fn stores(&self) -> &PerSignal<GuardedStore> {
         &self.0.stores

@@ -34,7 +34,7 @@ pub async fn describe(State(context): State<Context>, tenants: Tenants, request:
     let tenant = tenants.single()?;
     let signal = signal_of(&request.uri);
     let push = begin(&context, signal, tenant, Some(&request)).await?;
-    let config = context.reloaded_config();
+    let config = context.retention_config();
     let limits = &*push.limits;
     let compactor = &config.compactor;
     let mut notes = Vec::new();
@@ -89,6 +89,7 @@ pub async fn describe(State(context): State<Context>, tenants: Tenants, request:
         "notes": notes,
         "warning": warning,
         "pinned_ranges_ms": pinned,
+        "room_bytes": context.services().retention.as_ref().and_then(|retention| retention.room_bytes()),
     });
     if compactor.retention_enabled {
         description["retention_period"] = json!(limits.retention(signal));
@@ -106,7 +107,7 @@ async fn pinned_beyond_retention(
     let periods = push.limits.stream_retention(signal).into_iter().map(|rule| rule.period);
     let periods = periods.chain([push.limits.retention(signal)]);
     let shortest_ns = periods.map(|period| period.ns()).filter(|ns| *ns > 0).min();
-    let shortest_ns = shortest_ns.filter(|_| context.reloaded_config().compactor.retention_enabled);
+    let shortest_ns = shortest_ns.filter(|_| context.retention_config().compactor.retention_enabled);
     let (Some(shortest_ns), Some(service)) = (shortest_ns, &context.services().pins) else {
         return Ok(Vec::new());
     };

@@ -110,8 +110,8 @@ pub use aggregation_state::{PolicyLabels, ReadMetricTypes};
 pub use background::rewriting_interval;
 pub use compact::{CompactionMode, CompactionStats, MaintenanceShare};
 pub use copy_blocks::{
-    BlockBackup, BlockCopy, BlockRestore, Conflict, CopyStats, ErasableRows, LeftOutRows, LiveBlocks,
-    RestoreOutcome, SamplingMarks, StoredForm, TracedRow, block_names_text, folder_bucket, read_block_list,
+    BlockBackup, BlockRestore, Conflict, CopyStats, ErasableRows, LeftOutRows, LiveBlocks, RestoreOutcome,
+    SamplingMarks, StoredForm, TracedRow, block_names_text, catalogued_names, folder_bucket, read_block_list,
     write_block_list,
 };
 pub use disk_space::{Disk, DiskKind};
@@ -122,6 +122,7 @@ pub use log_files::LogFiles;
 pub use resources::SharedResources;
 pub use retention::RetentionStats;
 pub use retention::preview::{ExpiredRows, RetentionPreview, expired_rows, preview_retention};
+pub use retention::total::{sizes_of_signals, stored_bytes};
 pub use retention_rules::SelectorParser;
 pub use select::RowSource;
 pub use size_limits::{ReadSizeLimits, SizeLimits};

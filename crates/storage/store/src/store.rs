@@ -242,6 +242,11 @@ impl Store {
         })
     }
 
+    /// Size of the blocks and key indexes, as far as this process has read them.
+    pub fn used_bytes(&self) -> u64 {
+        self.engine.used_bytes()
+    }
+
     /// Measures the disks of this process, and updates their metrics. `stores` has one store for each signal.
     /// Does blocking disk I/O.
     pub fn measure_disks(stores: &[&Self]) -> Vec<crate::Disk> {

@@ -35,7 +35,8 @@ pub async fn restore(arguments: RestoreOptions) -> Result<()> {
     let state = State::open(&backup, arguments.state.as_deref(), tenant.as_ref()).await?;
     let mut installation = Installation::find_existing(arguments.run.source())?;
     let has_saved_product = tenant.is_none() && installation.adopt_product(state.host_files())?;
-    let config = Arc::new(installation.load()?.config);
+    let loaded = installation.load()?;
+    let config = Arc::new(loaded.config.clone());
     let data_directory = Path::new(&config.common.path_prefix);
     let mut written = vec![config.block_directory(), config.cache_directory(), config.token_file()];
     written.extend(has_saved_product.then(|| Installation::record_path(data_directory)));
@@ -60,6 +61,7 @@ pub async fn restore(arguments: RestoreOptions) -> Result<()> {
     // Change the owner now. After an interruption, new directories that belong to root would be mistaken for
     // those of a server that runs as root.
     handovers.iter().try_for_each(Handover::apply)?;
+    super::retention::check_room(&loaded, &state, &storage).await?;
     if storage.is_single_writer() && !arguments.dry_run {
         become_single_writer(&storage).await?;
     }

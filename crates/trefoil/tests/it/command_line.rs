@@ -268,7 +268,8 @@ fn check_and_config_explain_a_file() {
         printed.out,
         format!(
             "This is a configuration of Trefoil.\n\n\
-             ignored     limits_config.retention_period  it has no effect without compactor.retention_enabled\n\
+             ignored     limits_config.retention_period  a new installation applies it from Trefoil's own file; \
+             otherwise it has no effect without compactor.retention_enabled\n\
              used        memberlist.join_members\n\
              ignored     nonsense                        unknown key; see `trefoil config --reference`\n\
              used        server.http_listen_port\n\
@@ -283,6 +284,7 @@ fn check_and_config_explain_a_file() {
              ingestion_burst_size_bytes           64000000\n\
              \nData directory: ./data\n\
              Retention of logs: forever\nRetention of metrics: forever\nRetention of traces: forever\n\
+             A retention that the installation has stored applies instead; see Server → Retention in the UI.\n\
              \nThe server starts, but ignores the unknown keys above; correct or remove them. Run it with:\n\
              trefoil -config.file={path} -config.expand-env=true\n"
         )

@@ -17,7 +17,6 @@ use api::cluster::{
 };
 use api::format_version::{FormatInfo, NodeRelease};
 use api::health::{ClusterHealth, NodeHistory};
-use backup::older_blocks::MissingRows;
 use bucket::Bucket;
 use cluster::Members;
 use cluster::expected::ExpectedMembers;
@@ -49,7 +48,6 @@ pub struct HttpCluster {
     own_roles: Vec<Role>,
     readiness: watch::Receiver<Option<&'static str>>,
     handoff: Option<Arc<Handoff>>,
-    older_blocks: Option<Arc<MissingRows>>,
     bucket_move: Option<Arc<bucket::Move>>,
     network: Option<(Forwarder, Arc<Gossip>)>,
     presence: Option<Arc<Presence>>,
@@ -71,11 +69,10 @@ pub struct OwnHealth {
 }
 
 impl HttpCluster {
-    /// Creates the API's view of `node`. `older_blocks` describes older data that is missing from the bucket.
+    /// Creates the API's view of `node`.
     pub fn new(
         node: &ClusterNode,
         stores: Stores,
-        older_blocks: Option<Arc<MissingRows>>,
         time: ClusterTime,
         OwnHealth { disks, history, config }: OwnHealth,
     ) -> Self {
@@ -99,7 +96,6 @@ impl HttpCluster {
             sources: node.sources.clone(),
             readiness: node.readiness.subscribe(),
             handoff: node.handoff.get().cloned(),
-            older_blocks,
             bucket_move: node.bucket_move.clone(),
             network: node.network.as_ref().map(connect),
             presence: node.claim.as_ref().map(|claim| claim.presence()),
@@ -332,7 +328,6 @@ impl Cluster for HttpCluster {
             notes.extend(self.retention.notes());
             notes.extend(AccessReport::difference(access));
             notes.extend(self.bucket_move.as_ref().map(|bucket_move| bucket_move.note()));
-            notes.extend(self.older_blocks.iter().flat_map(|missing| missing.texts()));
             let unhealthy_count = problems.iter().filter(|problem| problem.is_unhealthy).count();
             let has_only_lost_blocks =
                 unhealthy_count > 0 && unhealthy_count == notices.losses.block_problem_count();

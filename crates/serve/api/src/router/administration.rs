@@ -51,7 +51,12 @@ fn admin_endpoints() -> Table {
             "/trefoil/api/v1/tenants/{tenant}",
             on(DELETE, tenants::remove, ADMINISTERS).parameters(&["dry_run"]).action(RemoveTenant),
         )
-        .route("/trefoil/api/v1/retention", get(api_admin::retention::get))
+        .route(
+            "/trefoil/api/v1/retention",
+            get(api_admin::retention::get)
+                .and(&[Method::PUT], api_admin::retention::put, ADMINISTERS)
+                .parameters(&["retention"]),
+        )
         .route("/distributor/ha_tracker", get(ha_tracker::elections))
         .route("/distributor/all_user_stats", get(prometheus::usage::of_all))
         .route(

@@ -7,6 +7,7 @@ mod folders;
 mod guards;
 mod incomplete;
 mod isolation;
+mod memory;
 mod outage;
 mod reads;
 mod recordings;

@@ -29,6 +29,7 @@ const WARNINGS: &[(&str, &str)] = &[
     ("the daily export", "guide/query/export#write-each-day-to-a-bucket"),
     ("the last process crashed", "reference/ingestion#span-metrics"),
     ("the last reload", "guide/operate/run#change-the-configuration"),
+    ("this server has a new disk, so", "guide/manage/retention#a-server-with-a-new-disk"),
     ("the move to another bucket", "guide/operate/move-bucket#warnings"),
     ("the runtime file", "guide/manage/tenants-and-limits#limits"),
     ("the system clock", "reference/operations#clocks"),

@@ -1,8 +1,8 @@
 //! A restricted reader cannot tell two servers apart whose data differ only in what the policy withholds. Each reading row of the
 //! table is asked on both, after an unrestricted reader has warmed the caches with the same request.
 
-mod requests;
-mod server;
+pub(super) mod requests;
+pub(super) mod server;
 
 use super::outage::NOW_NS;
 use super::*;

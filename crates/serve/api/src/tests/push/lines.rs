@@ -271,6 +271,25 @@ async fn a_decompressed_body_may_take_a_quarter_of_the_budget() {
 }
 
 #[tokio::test]
+async fn decoding_takes_its_memory_from_the_budget() {
+    let mut config = config::Config::for_tests();
+    config.distributor.max_inflight_bytes = base::unit::ByteSize(4 << 20);
+    let context = context(&MemoryStore::new()).with(|parts| parts.core.config = Arc::new(config));
+    let push = async |empty_streams: usize| {
+        let body = json_push("x").replacen('[', &format!("[{}", "{},".repeat(empty_streams)), 1);
+        post(&context, "/loki/api/v1/push", &[JSON], body).await
+    };
+    let answer = push(200_000).await;
+    assert!(answer.status == 413 && answer.text.contains("max_inflight_bytes"), "{}", answer.text);
+    let budget = context.pushes().memory();
+    let others = budget.lease(1700 << 10).unwrap();
+    assert_eq!(push(66_000).await.status, 503);
+    drop(others);
+    assert!(![413, 503].contains(&push(66_000).await.status));
+    assert_eq!(budget.used_bytes(), 0, "the budget is returned");
+}
+
+#[tokio::test]
 async fn new_bodies_leave_room_for_the_rows_of_those_that_were_read() {
     let mut context = context(&MemoryStore::new());
     let mut config = config::Config::for_tests();
