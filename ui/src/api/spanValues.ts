@@ -33,7 +33,7 @@ export async function searchSpanValues(
   const isKeyword = KEYWORD_FIELD.test(field)
   const search = wanted && !isKeyword ? ` | { ${searchCondition(field, wanted)} }` : ''
   const q = `${spanset}${search} | count_over_time() by (${field})`
-  const params = { q, start: range.startMs / 1000, end: range.endMs / 1000 }
+  const params = { q, start: range.startMs / 1000, end: range.endMs / 1000, partial: 'true' }
   type Answer = { series?: { labels?: Attribute[]; value?: number }[] }
   const { series = [] } = await getJson<Answer>(`${API}metrics/query`, params, { signal })
   return series

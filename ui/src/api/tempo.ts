@@ -112,7 +112,7 @@ export async function fetchSpanSeries(
   const [start, end] = [range.startMs / 1000, range.endMs / 1000]
   // A duration cannot have a fraction.
   const step = Number.isInteger(stepS) ? `${stepS}s` : `${Math.round(stepS * 1000)}ms`
-  const params = { q: query, start, end, step, exemplars: 0, align: String(align) }
+  const params = { q: query, start, end, step, exemplars: 0, align: String(align), partial: 'true' }
   const { series = [] } = await getJson<{ series?: SpanSeries[] }>(`${API}metrics/query_range`, params, options)
   const times = [...new Set(series.flatMap((one) => one.samples?.map((sample) => Number(sample.timestampMs)) ?? []))]
   times.sort((a, b) => a - b)
@@ -131,7 +131,7 @@ export async function fetchSpanSeries(
 
 /** One value for each series over the whole range. */
 export async function fetchSpanValues(query: string, range: TimeRange, options: RequestOptions = {}) {
-  const params = { q: query, start: range.startMs / 1000, end: range.endMs / 1000 }
+  const params = { q: query, start: range.startMs / 1000, end: range.endMs / 1000, partial: 'true' }
   const { series = [] } = await getJson<{ series?: SpanSeries[] }>(`${API}metrics/query`, params, options)
   return series.map((one) => ({ labels: attributesOf(one.labels), value: one.value ?? 0 }))
 }

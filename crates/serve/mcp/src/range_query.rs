@@ -63,7 +63,7 @@ async fn at_step(
         params.push(("limit", call.limit().to_string()));
     }
     if language == Language::Traceql {
-        params.push(("exemplars", "0".to_owned()));
+        params.extend([("exemplars", "0".to_owned()), ("partial", "true".to_owned())]);
     }
     call.get_in(path, range, &params).await
 }
@@ -110,7 +110,7 @@ async fn at_end(call: &Call<'_>, (language, query): (Language, &str), steps: Ste
     let query = variables::expand(query, |_| step_ns);
     if language == Language::Traceql {
         let window = TimeRange::new((end_ns - step_ns).max(0), end_ns);
-        call.get_in("/tempo/api/metrics/query", window, &[("q", query)]).await
+        call.get_in("/tempo/api/metrics/query", window, &[("q", query), ("partial", "true".to_owned())]).await
     } else {
         call.get("/loki/api/v1/query", &[("query", query), ("time", rfc3339(end_ns))]).await
     }

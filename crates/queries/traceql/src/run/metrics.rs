@@ -80,6 +80,8 @@ pub struct ChartOptions {
     pub exemplars: usize,
     /// The parameter `maxSeries`, which may lower `max_query_series`; 0 without it.
     pub series_max: usize,
+    /// Whether the client has asked for a part of the series if there are too many. Otherwise the query fails.
+    pub accepts_part: bool,
     /// Receives the reasons why series or spans are missing.
     pub completeness: Completeness,
 }
@@ -114,9 +116,7 @@ impl TraceEngine {
             let Evaluation { series, is_extrapolated, stats, memory, .. } =
                 self.evaluate(request, limits, None).await?;
             match limit.filter(|limit| series.len() > limit.count) {
-                Some(SeriesLimit { count, name }) => Err(Error::limit(format!(
-                    "the query returns more than {count} series, the limit {name}; {FEWER_SERIES}"
-                ))),
+                Some(limit) => Err(limit.error()),
                 None => {
                     Ok(SpanMetricsOutcome { series, exemplars: Vec::new(), is_extrapolated, stats, memory })
                 }
@@ -124,11 +124,12 @@ impl TraceEngine {
         })
     }
 
-    /// Evaluates a metrics query for a client of Tempo's API. If the series limit is exceeded, the smallest series are dropped, and the
-    /// others keep their exact values. Quantiles are rounded if their values do not fit into memory.
+    /// Evaluates a metrics query for a client of Tempo's API. A part of too many series lacks the smallest ones, and the others keep
+    /// their exact values. Quantiles are rounded if their values do not fit into memory.
     ///
     /// # Errors
-    /// Errors of the store and of `options.completeness`; [`base::ErrorKind::Limit`] beyond `max_query_memory`.
+    /// Errors of the store and of `options.completeness`; [`base::ErrorKind::Limit`] beyond `max_query_memory`, and beyond the limit on
+    /// series unless `options.accepts_part`.
     pub fn chart<'a>(
         &'a self,
         request: SpanMetricsRequest,
@@ -143,7 +144,7 @@ impl TraceEngine {
                 self.evaluate(request, limits, Some(options)).await?;
             let exceeded = limit.filter(|limit| series.len() > limit.count);
             if let Some(limit) = exceeded {
-                options.completeness.report_missing(limit.reason())?;
+                options.completeness.report_missing(limit.cut_reason(options)?)?;
             }
             let job = self.pool.run(move || {
                 if let Some(limit) = exceeded {
@@ -174,7 +175,7 @@ impl TraceEngine {
             Some(options) => options.completeness.report_missing(reason),
             None => Err(Error::limit(reason)),
         };
-        let (series_max, cut_reason) =
+        let (series_max, mut cut_reason) =
             chart.and_then(|options| limit_while_reading(&expr, options, limits)).unzip();
         let exemplar_count = chart.map_or(0, |options| options.exemplars) / aggregates(&expr).len().max(1);
         let mut operands = Vec::new();
@@ -190,7 +191,7 @@ impl TraceEngine {
             let to_read = Aggregate::new(&aggregate, &steps, range_ns, limits);
             let options = ResultOptions { exemplars: exemplar_count, series_max, may_round: chart.is_some() };
             let mut result = accumulate::accumulate(&fetcher, to_read, options).await?;
-            let cut = cut_reason.clone().filter(|_| result.is_cut);
+            let cut = cut_reason.take_if(|_| result.is_cut).transpose()?;
             result.partial.into_iter().chain(cut).chain(result.rounding).try_for_each(report_missing)?;
             if chart.is_some() && result.series.is_empty() {
                 result.series.extend(chart::series_without_spans(&aggregate, steps.count()));
@@ -241,23 +242,31 @@ impl SeriesLimit {
         set.min_by_key(|limit| limit.count)
     }
 
-    /// Reason why series are missing.
-    fn reason(self) -> String {
+    fn error(self) -> Error {
         let Self { count, name } = self;
-        format!(
+        Error::limit(format!("the query returns more than {count} series, the limit {name}; {FEWER_SERIES}"))
+    }
+
+    /// Returns the reason why series are missing, or the error for a client that has not asked for a part.
+    fn cut_reason(self, options: &ChartOptions) -> Result<String> {
+        if !options.accepts_part {
+            return Err(self.error());
+        }
+        let Self { count, name } = self;
+        Ok(format!(
             "the query has more than {count} series, the limit {name}, so the smallest are left out; raise the limit, \
              {FEWER_SERIES}"
-        )
+        ))
     }
 }
 
-/// Returns the maximum number of series that a chart's aggregate may hold while spans are read, and the reason to report if it is exceeded.
-/// Operators and second stages need all series, so only `max_query_memory` limits their input.
+/// Returns the maximum number of series that a chart's aggregate may hold while spans are read, and the reason or the error if it is
+/// exceeded. Operators and second stages need all series, so only `max_query_memory` limits their input.
 fn limit_while_reading(
     expr: &MetricsExpr,
     options: &ChartOptions,
     limits: &Limits,
-) -> Option<(usize, String)> {
+) -> Option<(usize, Result<String>)> {
     match expr {
         MetricsExpr::Aggregate(_) if expr.is_compare() => {
             let count = usize::try_from(limits.max_query_memory.0 / COMPARED_VALUE_BYTES).ok()?;
@@ -266,10 +275,10 @@ fn limit_while_reading(
                  raise the limit, or select fewer spans",
                 limits.max_query_memory
             );
-            (count > 0).then_some((count, reason))
+            (count > 0).then_some((count, Ok(reason)))
         }
         MetricsExpr::Aggregate(_) => {
-            SeriesLimit::new(limits, options.series_max).map(|limit| (limit.count, limit.reason()))
+            SeriesLimit::new(limits, options.series_max).map(|limit| (limit.count, limit.cut_reason(options)))
         }
         _ => None,
     }

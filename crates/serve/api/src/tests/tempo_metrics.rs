@@ -27,7 +27,10 @@ async fn send(router: &Router, request: Request<Body>) -> (Bytes, Vec<String>) {
 
 /// A server with 600 root spans in the last 50 minutes, each of another user.
 async fn router_with_spans() -> Router {
-    let context = Context::with_store(Arc::new(MemoryStore::new()), Pool::new(1).unwrap());
+    router_of(Context::with_store(Arc::new(MemoryStore::new()), Pool::new(1).unwrap())).await
+}
+
+async fn router_of(context: Context) -> Router {
     let context = context.with(|parts| parts.core.clock = Clock::manual(NOW_S * SECOND_NS));
     let span = |at: i64| {
         json!({
@@ -71,6 +74,7 @@ fn summary(message: &[u8]) -> (usize, u64, String) {
     summary
 }
 
+/// A breakdown of Traces Drilldown.
 const BY_USER: &str = "{nestedSetParent<0 && true && span.user != nil} | rate() by(span.user)";
 
 #[tokio::test]
@@ -90,6 +94,28 @@ async fn too_many_series_give_a_partial_result_in_every_encoding() {
         put_varint(&mut call, 4, 600 * SECOND_NS as u64);
         assert_eq!(summary(&call_grpc(&router, method, &call).await), (500, 1, message.to_owned()));
     }
+}
+
+#[tokio::test]
+async fn too_many_series_fail_unless_the_client_has_asked_for_a_part() {
+    const PLAIN: &str = "{ span.user != nil } | rate() by(span.user)";
+    let router = router_with_spans().await;
+    for path in ["query_range", "query"] {
+        let request = Request::get(url(path, PLAIN, "step=600")).body(Body::empty()).unwrap();
+        let (parts, body) = router.clone().oneshot(request).await.unwrap().into_parts();
+        let body = body.collect().await.unwrap().to_bytes();
+        assert!(parts.status.is_client_error(), "{body:?}");
+        assert!(String::from_utf8_lossy(&body).contains("the limit max_query_series"), "{body:?}");
+        for parameters in ["step=600&partial=true", "step=600&maxSeries=7"] {
+            let (answer, _) = get_json(&router, &url(path, PLAIN, parameters)).await;
+            assert_eq!(answer["status"], "PARTIAL", "{parameters}");
+        }
+    }
+    let context = Context::with_store(Arc::new(MemoryStore::new()), Pool::new(1).unwrap());
+    let mut config = config::Config::clone(context.config());
+    config.trefoil.anonymous_permissions.push("tempo".to_owned());
+    let tempo = router_of(context.with(|parts| parts.core.config = Arc::new(config))).await;
+    assert_eq!(get_json(&tempo, &url("query", PLAIN, "")).await.0["status"], "PARTIAL");
 }
 
 #[tokio::test]

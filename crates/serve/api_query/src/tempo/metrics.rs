@@ -7,6 +7,7 @@ use crate::tempo::params::{self, SINCE_DEFAULT_NS};
 use crate::tempo::reply_format::ReplyFormat;
 use crate::tempo::{engine, response_metrics};
 use crate::{QueryRequest, reader};
+use api_common::anonymous::stands_in_for;
 use api_common::error::{HttpError, HttpResult};
 use api_common::params::{check_steps, duration_ns};
 use base::unit::{HOUR_NS, MINUTE_NS, SECOND_NS};
@@ -83,7 +84,12 @@ async fn run(
     encode_proto: Encode,
 ) -> HttpResult {
     let series_max = params::number(request, "maxSeries", 0, usize::MAX)?;
-    let options = ChartOptions { exemplars, series_max, completeness: request.missing.completeness() };
+    let accepts_part = series_max > 0
+        || request.params.get("partial") == "true"
+        || is_drilldown_breakdown(query_text(request))
+        || stands_in_for(request.context.config(), "tempo");
+    let options =
+        ChartOptions { exemplars, series_max, accepts_part, completeness: request.missing.completeness() };
     let result = engine(request).chart(query, &options, &request.limits()).await?;
     // Grafana ignores the status `PARTIAL` of metrics. It would draw an outage as a rate of zero, and resolve the alerts of missing series.
     let counts_nothing =
@@ -124,13 +130,24 @@ fn warning_series(series: &[Series], reasons: &[String]) -> Option<Series> {
     Some(Series { labels, points: first.points.iter().map(|(ts_ns, _)| (*ts_ns, f64::NAN)).collect() })
 }
 
-/// Reads the query and its hints.
-fn parse(request: &QueryRequest) -> HttpResult<(MetricsExpr, Vec<Hint>)> {
+/// Whether `text` has the form `{… && FIELD != nil} | … by(FIELD)`, in which Grafana's Traces Drilldown charts each attribute, however
+/// many values it has. Its requests have no header that tells them from those of a dashboard.
+fn is_drilldown_breakdown(text: &str) -> bool {
+    let Some((spans, grouping)) = text.rsplit_once(" by(") else { return false };
+    grouping.split_once(')').is_some_and(|(field, _)| spans.contains(&format!("&& {field} != nil}} | ")))
+}
+
+fn query_text(request: &QueryRequest) -> &str {
     // Older versions of Grafana send the query as `query`.
-    let text = match request.params.get("q") {
+    match request.params.get("q") {
         "" => request.params.get("query"),
         text => text,
-    };
+    }
+}
+
+/// Reads the query and its hints.
+fn parse(request: &QueryRequest) -> HttpResult<(MetricsExpr, Vec<Hint>)> {
+    let text = query_text(request);
     check_expression_size(text, &request.limits())?;
     let query = traceql::parse(text)?;
     match query.expr {

@@ -63,7 +63,8 @@ fn counts_spans(query: &str) -> bool {
 /// Returns the series of a span count, each with one total for the whole range. A range query would not do, because its steps extend beyond
 /// the ends of the range.
 async fn totals(call: &Call<'_>, query: &str, range: TimeRange) -> ToolResult<Vec<series::Series>> {
-    let answer = call.get_in("/tempo/api/metrics/query", range, &[("q", query.to_owned())]).await;
+    let params = [("q", query.to_owned()), ("partial", "true".to_owned())];
+    let answer = call.get_in("/tempo/api/metrics/query", range, &params).await;
     Ok(series::read(&call.part("the totals", answer)?))
 }
 

@@ -12,7 +12,8 @@ pub(super) async fn chart(
     limits: &Limits,
 ) -> (SpanMetricsOutcome, Vec<String>) {
     let partial = PartialResponse::default();
-    let options = ChartOptions { exemplars: 5, series_max, completeness: partial.completeness() };
+    let options =
+        ChartOptions { exemplars: 5, series_max, accepts_part: true, completeness: partial.completeness() };
     let outcome = engine(store).chart(request(query, 4, 1), &options, limits).await.unwrap();
     (outcome, partial.reasons())
 }
@@ -94,8 +95,12 @@ async fn only_a_caller_that_collects_the_reasons_gets_a_part_of_the_series() {
             assert_eq!(found, users, "{query}");
             assert!(matches!(&*reasons, [reason] if reason.contains(limit)), "{query}: {reasons:?}");
         }
-        let options = ChartOptions { exemplars: 0, series_max: 0, completeness: Completeness::REQUIRED };
-        assert!(engine(&store).chart(request(query, 4, 1), &options, &limits).await.is_err(), "{query}");
+        for (accepts_part, completeness) in
+            [(true, Completeness::REQUIRED), (false, PartialResponse::default().completeness())]
+        {
+            let options = ChartOptions { exemplars: 0, series_max: 0, accepts_part, completeness };
+            assert!(engine(&store).chart(request(query, 4, 1), &options, &limits).await.is_err(), "{query}");
+        }
         assert!(engine(&store).metrics(request(query, 4, 1), &limits).await.is_err(), "{query}");
     }
     let (found, reasons) =

@@ -94,7 +94,12 @@ async fn a_chart_rounds_quantiles_whose_values_do_not_fit_and_says_so() {
     let request = || over_days(r#"{ name = "op1" } | quantile_over_time(duration, 0.9)"#, 40);
     let chart = async |memory_bytes| {
         let partial = PartialResponse::default();
-        let options = ChartOptions { exemplars: 0, series_max: 0, completeness: partial.completeness() };
+        let options = ChartOptions {
+            exemplars: 0,
+            series_max: 0,
+            accepts_part: true,
+            completeness: partial.completeness(),
+        };
         let engine = engine(&store).with_memory(ByteBudget::new("query", memory_bytes));
         (engine.chart(request(), &options, &Limits::default()).await.unwrap().series, partial.reasons())
     };
