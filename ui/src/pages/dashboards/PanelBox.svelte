@@ -36,7 +36,7 @@
   import type { ShownColumn } from './settings'
   import { interpolate, type Values } from './variables'
   import { isolatedSeries, isolateSeries } from './viewState'
-  import { skipsSamples, worstOf } from './worstValues'
+  import { showsExtremes, skipsSamples, worstOf } from './worstValues'
 
   interface Props {
     dashboard: Dashboard
@@ -175,7 +175,9 @@
   }
 
   const worst = $derived(hasValues && !answer.data?.notes.length ? worstOf(panel, range, stepS) : undefined)
-  const isSampled = $derived(hasValues && queries.some((query) => !query.isHidden && skipsSamples(panel, query, stepS)))
+  const sampled = $derived(queries.filter((query) => hasValues && !query.isHidden && skipsSamples(panel, query, stepS)))
+  const isSampled = $derived(sampled.length > 0)
+  const hasExtremes = $derived(!answer.data?.notes.length && sampled.some((one) => showsExtremes(panel, one, stepS)))
 
   $effect(() => {
     // A present value whose samples have stopped is news, and must stay in view.
@@ -265,7 +267,7 @@
         </a>
       {:else if title}<h3 class="cut" title={description}>{title}</h3>{/if}
       {#if times}<span class="dim times cut">{times}</span>{/if}
-      <PanelMarks {stepS} {worst} {isSampled} error={answer.error?.message} {warnings} {hint} />
+      <PanelMarks {stepS} {worst} {hasExtremes} {isSampled} error={answer.error?.message} {warnings} {hint} />
       <span class="gap"></span>
       {#if closeFull && asks}
         <button class="button small close" aria-pressed={isInspected} onclick={() => (isInspected = !isInspected)}>

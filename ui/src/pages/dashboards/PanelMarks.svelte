@@ -6,13 +6,15 @@
   interface Props {
     stepS: number
     worst: ReturnType<typeof worstOf> | undefined
+    /** Whether a point shows the peak or the dip of its step. */
+    hasExtremes: boolean
     /** Whether samples between two points do not show. */
     isSampled: boolean
     error: string | undefined
     warnings: string[]
     hint: string
   }
-  let { stepS, worst, isSampled, error, warnings, hint }: Props = $props()
+  let { stepS, worst, hasExtremes, isSampled, error, warnings, hint }: Props = $props()
 </script>
 
 {#if worst}
@@ -23,6 +25,10 @@
     )} apart. The last point is the value at the end of the range."
   >
     {worst.kind} per {secondsText(stepS)}
+  </span>
+{:else if hasExtremes}
+  <span class="dim worst cut" title="If a step has a peak or a dip, its point shows the greater one.">
+    extremes per {secondsText(stepS)}
   </span>
 {:else if isSampled}
   <span

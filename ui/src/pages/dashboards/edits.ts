@@ -75,6 +75,7 @@ export function newPanel(dashboard: Dashboard): Panel {
     id: nextId(dashboard),
     type: 'timeseries',
     title: NEW_PANEL_TITLE,
+    trefoilValue: 'extremes',
     gridPos: fitsBeside ? { x: w, y: bottom - h, w, h } : { x: 0, y: bottom, w, h },
     datasource: { type: 'prometheus' },
     targets: [{ refId: 'A', expr: '', legendFormat: AUTO_LEGEND, datasource: { type: 'prometheus' } }],

@@ -175,8 +175,8 @@ export interface Panel {
   timeFrom?: string | null
   timeShift?: string | null
   hideTimeOverride?: boolean
-  /** What built-in panels show: the extreme value of each step, or the present one with the shortest window. */
-  trefoilValue?: 'min' | 'max' | 'current' | null | undefined
+  /** The value shown: the minimum, the maximum or either extreme of each step, or the present one with the shortest window. */
+  trefoilValue?: 'min' | 'max' | 'extremes' | 'current' | null | undefined
   /** Parts of schema v2 that the classic schema lacks. */
   trefoilSection?: SectionSettings
   trefoilCondition?: ConditionGroup

@@ -25,7 +25,7 @@ import {
   type SignalKind,
   type Values,
 } from './variables'
-import { worstOf } from './worstValues'
+import { showsExtremes, worstOf } from './worstValues'
 
 export interface PanelData {
   frames: ShownFrame[]
@@ -75,7 +75,8 @@ async function answerWithinLimits(question: Question, signal: AbortSignal): Prom
     return await answerOf(question, signal)
   } catch (error) {
     const { panel, range, stepS } = question
-    if (!(error instanceof ApiError) || error.status === 0 || !worstOf(panel, range, stepS)) throw error
+    const isCostly = worstOf(panel, range, stepS) !== undefined || showsExtremes(panel, question, stepS)
+    if (!(error instanceof ApiError) || error.status === 0 || !isCostly) throw error
     const plain = await answerOf({ ...question, panel: { ...panel, trefoilValue: null } }, signal)
     return { ...plain, note: `The chart may skip peaks and outages, because their query failed: ${error.message}` }
   }

@@ -16,7 +16,7 @@ import type { Zone } from '../../state/zone'
 import { columnOf, type Cell, type DataFrame } from './frames'
 import type { Panel, Target } from './model'
 import type { SignalKind } from './variables'
-import { fetchWorst, worstOf } from './worstValues'
+import { fetchExtremes, fetchWorst, showsExtremes, withExtremes, worstOf } from './worstValues'
 
 export interface Question {
   signal: SignalKind
@@ -238,7 +238,7 @@ export function linesFrame(lines: Line[], refId: string): DataFrame {
 }
 
 /** The points of a query whose `template` still has the variables of the step. */
-function fetchPoints(
+async function fetchPoints(
   question: Question,
   template: string,
   signal: AbortSignal,
@@ -248,7 +248,10 @@ function fetchPoints(
   const worst = question.signal === 'metrics' && worstOf(panel, range, stepS)
   if (worst) return fetchWorst(question.text, gridOf(range, stepS, zone), worst, signal)
   const options = { signal, scrapeS, isStepNamed, hasWholeEnd: readsLastValues(panel), onwindows }
-  return fetchOnGrid(LANGUAGES[question.signal], template, gridOf(range, stepS, zone), options)
+  const grid = gridOf(range, stepS, zone)
+  const plain = fetchOnGrid(LANGUAGES[question.signal], template, grid, options)
+  if (!showsExtremes(panel, question, stepS)) return plain
+  return withExtremes(...(await Promise.all([plain, fetchExtremes(question.text, grid, signal)])))
 }
 
 /** Returns the series, the question with the windows and the step that they have, and whether histograms became counts. */

@@ -2,7 +2,7 @@
 
 import { fetchOnGrid, joined } from '../../api/gridSeries'
 import { expandRateInterval, fetchSteps } from '../../api/prometheus'
-import type { MatrixEntry } from '../../api/series'
+import type { Labels, MatrixEntry } from '../../api/series'
 import { peakQuery, peakResolutionS, SCRAPE_S } from '../../language/promql'
 import type { Grid } from '../../state/grid'
 import type { TimeRange } from '../../state/time'
@@ -46,4 +46,48 @@ export async function fetchWorst(query: string, grid: Grid, worst: Worst, signal
     point[0] = Math.min(point[0], endMs / 1000 - 0.5)
   // A function over time drops the name of the metric.
   return joined([...steps, ...last.map(({ metric: { __name__: _, ...metric }, ...rest }) => ({ metric, ...rest }))])
+}
+
+/** Whether a chart would skip samples of a query, and shows peaks and dips instead. Those of stacked series do not add up. */
+export const showsExtremes = (panel: Panel, query: PanelQuery, stepS: number): boolean =>
+  panel.trefoilValue === 'extremes' &&
+  panel.type === 'timeseries' &&
+  (panel.fieldConfig?.defaults?.custom?.stacking?.mode ?? 'none') === 'none' &&
+  skipsSamples(panel, query, stepS)
+
+/** A function over time drops the name of the metric. */
+const keyOf = ({ __name__: _, ...labels }: Labels) => JSON.stringify(Object.entries(labels).sort())
+
+/**
+ * Replaces a point by the extreme of its step that lies farthest from the line between it and the point before. A steady rise thus keeps
+ * its values. The last point always does, and its extreme comes just before it.
+ */
+export function withExtremes(plain: MatrixEntry[], extremes: MatrixEntry[]): MatrixEntry[] {
+  const bySeries = new Map<string, Map<number, string>[]>()
+  for (const { metric, values } of extremes)
+    bySeries.set(keyOf(metric), [...(bySeries.get(keyOf(metric)) ?? []), new Map(values)])
+  return plain.map((entry) => {
+    if (!entry.values) return entry
+    const own = bySeries.get(keyOf(entry.metric)) ?? []
+    const values = entry.values.flatMap(([time, text], at, all): [number, string][] => {
+      const ends = [Number(text), Number(all[at - 1]?.[1] ?? text)]
+      const excess = (value: string) => Math.max(Math.min(...ends) - Number(value), Number(value) - Math.max(...ends))
+      const outside = own.map((byTime) => byTime.get(time) ?? text).filter((value) => excess(value) > 0)
+      const [farthest] = outside.sort((a, b) => excess(b) - excess(a))
+      const point: [number, string] = [time, text]
+      if (farthest === undefined) return [point]
+      return at === all.length - 1 ? [[time - 0.5, farthest], point] : [[time, farthest]]
+    })
+    return { ...entry, values }
+  })
+}
+
+/** The minimum and the maximum of each step, as two entries for each series. */
+export async function fetchExtremes(query: string, grid: Grid, signal: AbortSignal): Promise<MatrixEntry[]> {
+  const resolutionS = peakResolutionS(grid.stepMs / 1000)
+  const fetchKind = (kind: Worst['kind']) => {
+    const within = (lengthMs: number) => peakQuery(query, Math.ceil(lengthMs / 1000), kind, resolutionS)
+    return fetchOnGrid('promql', within, grid, { signal })
+  }
+  return (await Promise.all([fetchKind('min'), fetchKind('max')])).flat()
 }

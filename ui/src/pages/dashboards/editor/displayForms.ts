@@ -47,7 +47,12 @@ const FORMS: Record<string, (facts: PanelFacts) => Fields> = {
     choice('Scale', `${CUSTOM}.scaleDistribution.type`, { linear: 'Linear', log: 'Logarithmic' }),
     choice('Thresholds', `${CUSTOM}.thresholdsStyle.mode`, { off: 'Hidden', line: 'As lines' }),
     isPromql &&
-      choice('Each step shows', 'trefoilValue', { '': 'Its last value', min: 'Its minimum', max: 'Its maximum' }),
+      choice('Each step shows', 'trefoilValue', {
+        '': 'Its last value',
+        extremes: 'Its peaks and dips',
+        min: 'Its minimum',
+        max: 'Its maximum',
+      }),
     LEGEND,
     choice('Legend layout', 'options.legend.displayMode', { list: 'List', table: 'Table' }),
     field('several', 'Legend values', 'options.legend.calcs', { choices: CALCULATION_CHOICES }),

@@ -137,7 +137,9 @@
   })
   const isTable = $derived(legend.displayMode === 'table')
   /** The legend of a built-in panel has the present values, which a series that has ended lacks. */
-  const showsPresent = $derived(panel.trefoilValue !== undefined && legend.calcs?.join() === 'lastNotNull')
+  const showsPresent = $derived(
+    panel.trefoilValue !== undefined && panel.trefoilValue !== 'extremes' && legend.calcs?.join() === 'lastNotNull',
+  )
   /** Series of the legend with their calculated values, in the order that the panel names. */
   const rows = $derived.by(() => {
     const named = shown
