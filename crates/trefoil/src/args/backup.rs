@@ -16,6 +16,9 @@ pub struct BackupOptions {
     /// Show the states in the backup, and copy nothing
     #[arg(long)]
     pub list: bool,
+    /// Begin anew in a folder that no longer has its earlier backups, as on a new disk
+    #[arg(long, conflicts_with_all = ["list", "prune"])]
+    pub new: bool,
     /// Remove old states with the data that only they have, and copy nothing
     #[arg(long, requires = "keep", conflicts_with_all = ["list", "tenant"])]
     pub prune: bool,

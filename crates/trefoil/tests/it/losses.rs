@@ -195,6 +195,24 @@ async fn blocks_that_a_move_has_left_behind_are_reported_until_they_follow() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn the_time_between_a_backup_and_its_restore_is_reported_until_the_loss_is_confirmed() {
+    let [old, new] = [(); 2].map(|()| tempfile::tempdir().unwrap());
+    let mut original = start_server(old.path()).await;
+    flush_all_signals(&original).await;
+    original.terminate().await;
+    assert_eq!(backup(&original).0, Some(0));
+    let mut server =
+        Server::new(&format!("storage: {{filesystem: {{chunks_directory: {}}}}}", new.path().display()));
+    let config = format!("-config.file={}", server.config().display());
+    crate::harness::run(trefoil(&["restore", "--replace"]).arg(original.dir().join("backup")).arg(config));
+    server.start().await;
+    wait_for_text("restored from an earlier backup", async || warnings(&server).await).await;
+    assert_eq!(server.lines_of("fake").await, ["flushed"]);
+    run_on(&server, &["cluster", "confirm-loss", "--all"]);
+    wait_for_value("the warnings", String::new(), async || warnings(&server).await).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_wrong_bucket_is_reported_until_the_server_returns_or_the_loss_is_confirmed() {
     let [right, wrong] = [(); 2].map(|()| tempfile::tempdir().unwrap());
     let mut server = start_server(right.path()).await;
