@@ -439,9 +439,9 @@ pub struct QueryOptions {
     /// Language of the query [default: detected]
     #[arg(long, value_enum)]
     pub lang: Option<Language>,
-    /// Maximum number of log lines, traces or table entries; 0 prints all, and fails if a limit of the server cuts them off
-    #[arg(long, short = 'n', default_value_t = 30)]
-    pub limit: usize,
+    /// Maximum number of log lines, traces or table entries; 0 prints all, or fails at a limit of the server [default: 30; 0 for CSV]
+    #[arg(long, short = 'n')]
+    pub limit: Option<usize>,
     /// Number of lines per request
     #[arg(long, default_value_t = 1000)]
     pub batch: usize,
@@ -499,9 +499,9 @@ pub struct TracesOptions {
     #[command(flatten)]
     #[allow(missing_docs)]
     pub time_range: TimeRangeOptions,
-    /// Maximum number of traces; 0 prints all, and fails if a limit of the server cuts them off
-    #[arg(long, short = 'n', default_value_t = 30)]
-    pub limit: usize,
+    /// Maximum number of traces; 0 prints all, or fails at a limit of the server [default: 30; 0 for CSV]
+    #[arg(long, short = 'n')]
+    pub limit: Option<usize>,
     /// Output format; `raw` prints only ids
     #[arg(long, short, value_enum, default_value_t)]
     pub output: OutputFormat,
@@ -675,9 +675,9 @@ pub struct VolumeOptions {
     /// Labels to group by, separated by commas
     #[arg(long, alias = "targetLabels")]
     pub by: Option<String>,
-    /// Maximum number of table entries
-    #[arg(long, short = 'n', default_value_t = 30)]
-    pub limit: usize,
+    /// Maximum number of table entries; 0 prints as many as the server returns [default: 30]
+    #[arg(long, short = 'n')]
+    pub limit: Option<usize>,
 }
 
 /// `trefoil tail`

@@ -35,6 +35,7 @@ pub mod query;
 pub mod ready;
 pub mod restore;
 pub mod retention;
+mod row_limit;
 pub mod rules;
 pub mod run;
 pub mod setup;

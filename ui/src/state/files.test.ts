@@ -1,11 +1,17 @@
 import { expect, test } from 'vitest'
-import { fileName, tableFile } from './files'
+import { csvCell, fileName, tableFile } from './files'
 
 const COLUMNS = [
   { title: 'time', isTime: true, cells: [0, 60_000] },
   { title: 'a, b', cells: [1.5, null] },
   { title: 'a, b', cells: ['=x', '-2'] },
 ]
+
+test('no part of a cell becomes a formula', () => {
+  const cells = ['a-b=c', '-1.5', '-Inf', ' ＠a', 'x;=1+1', 'x\t+1', 'x;"=1', 'x\n-1']
+  const expected = ['a-b=c', '-1.5', "'-Inf", " '＠a", "x;'=1+1", "x\t'+1", `"x;""'=1"`, `"x\n'-1"`]
+  expect(cells.map(csvCell)).toEqual(expected)
+})
 
 test('tables become files', () => {
   expect(tableFile(COLUMNS, 'csv')).toBe(

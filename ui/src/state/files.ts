@@ -2,12 +2,13 @@
 
 import { isoText } from './time'
 
-/**
- * A cell of CSV. Programs for tables would run cells that begin like a formula, so these get an apostrophe. Negative
- * numbers stay numbers.
- */
+/** The places where a spreadsheet may see a formula. In many locales it splits at semicolons, and then ignores the quotes. */
+const FORMULA_START = /((?:^|[;\t\r\n])(?:[^\S\t\r\n]|")*)(?=[-=+@＝＋－＠])/g
+const NEGATIVE_NUMBER = /^-\d[\d.]*(e[+-]?\d+)?$/
+
+/** A cell of CSV, with an apostrophe before each formula. Negative numbers stay numbers. */
 export function csvCell(value: string): string {
-  const safe = /^[=+@\t\r]|^-(?!\d[\d.]*(e[+-]?\d+)?$)/.test(value) ? `'${value}` : value
+  const safe = NEGATIVE_NUMBER.test(value) ? value : value.replace(FORMULA_START, "$1'")
   return /[",\n\r]/.test(safe) ? `"${safe.replaceAll('"', '""')}"` : safe
 }
 

@@ -7,6 +7,7 @@
 pub mod backoff;
 pub mod budget;
 pub mod clock;
+pub mod csv;
 pub mod disk;
 pub mod error;
 pub mod file;

@@ -1,6 +1,7 @@
 //! Prints CSV to standard output, with cells formatted as in the UI's downloads.
 
 use super::lines::Line;
+use base::csv::{Quotes, cell};
 use model::Labels;
 use model::time::rfc3339;
 use std::collections::BTreeSet;
@@ -11,16 +12,7 @@ pub fn print_row<T: AsRef<str>>(cells: impl IntoIterator<Item = T>) {
 }
 
 fn row<T: AsRef<str>>(cells: impl IntoIterator<Item = T>) -> String {
-    Vec::from_iter(cells.into_iter().map(|text| cell(text.as_ref()))).join(",")
-}
-
-/// Formats one cell. Text that starts like a formula gets a leading apostrophe, because a spreadsheet would execute it. Negative numbers
-/// stay numbers.
-fn cell(text: &str) -> String {
-    let is_formula = text.starts_with(['=', '+', '@', '\t', '\r'])
-        || text.starts_with('-') && !text.parse::<f64>().is_ok_and(f64::is_finite);
-    let safe = if is_formula { format!("'{text}") } else { text.to_owned() };
-    if safe.contains(['"', ',', '\n', '\r']) { format!("\"{}\"", safe.replace('"', "\"\"")) } else { safe }
+    Vec::from_iter(cells.into_iter().map(|text| cell(text.as_ref(), Quotes::IfNeeded))).join(",")
 }
 
 /// Columns for labels, beside the columns that the output has anyway.

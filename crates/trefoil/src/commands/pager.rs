@@ -1,6 +1,7 @@
 //! Pages through the lines of a time range.
 
 use super::lines::Line;
+use super::row_limit::RowLimit;
 use super::time::REQUEST_RANGE_NS;
 use crate::args::QueryOptions;
 use crate::terminal::count_text;
@@ -41,7 +42,8 @@ struct CrowdedTimes {
 impl Pager {
     /// Pages through the time range from `start_ns` to `end_ns`.
     pub fn new(options: &QueryOptions, start_ns: i64, end_ns: i64) -> Self {
-        let remaining = if options.limit == 0 { usize::MAX } else { options.limit };
+        let limit = RowLimit::of_query(options);
+        let remaining = if limit.is_all() { usize::MAX } else { limit.count };
         Self {
             start_ns,
             end_ns,

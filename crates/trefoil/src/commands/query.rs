@@ -5,6 +5,7 @@ use super::language;
 use super::lines::{LinePrinter, parse_lines};
 use super::metric_result::{self, ResultSeries};
 use super::pager::Pager;
+use super::row_limit::RowLimit;
 use super::step_gaps;
 use super::table;
 use super::time::{REQUEST_RANGE_NS, parse_duration, parse_time};
@@ -35,13 +36,15 @@ pub async fn query(mut options: QueryOptions) -> Result<()> {
         }
     }
     let language = options.lang.unwrap_or_else(|| language::recognize(&options.query));
+    let limit = RowLimit::of_query(&options);
     let result = match (language, language::is_metric_query(language, &options.query)) {
         (Language::Logql, _) if table::is_table(&options.query) => {
             table::print(&client, &options, range_ns).await
         }
-        (_, true) => metrics(&client, &options, language, range_ns).await,
+        // The limit does not apply to points.
+        (_, true) => metrics(&client, &options, language, range_ns).await.map(|()| 0),
         (Language::Traceql, false) => {
-            let search = TraceSearch { query: &options.query, limit: options.limit, output: options.output };
+            let search = TraceSearch { query: &options.query, limit, output: options.output };
             search.run(&client, range_ns).await
         }
         (_, false) if whole_result::has_result_stage(&options.query) => {
@@ -49,9 +52,15 @@ pub async fn query(mut options: QueryOptions) -> Result<()> {
         }
         (_, false) => lines(&client, &options, range_ns).await,
     };
-    result.map_err(|error| language::with_example(error, language, &options.query))?;
+    let printed = result.map_err(|error| language::with_example(error, language, &options.query))?;
+    let rows = match language {
+        Language::Traceql => "traces",
+        _ if table::is_table(&options.query) => "rows",
+        _ => "lines",
+    };
+    limit.report(printed, rows);
     // A user who requests all results is exporting them, and a script sees only the exit code.
-    if options.limit == 0 && !options.partial {
+    if limit.is_all() && !options.partial {
         client.require_complete("the output may be incomplete; --partial accepts that")?;
     }
     Ok(())
@@ -105,7 +114,8 @@ fn with_step(language: Language, query: &str, step_ns: i64) -> String {
     }
 }
 
-async fn lines(client: &Client, options: &QueryOptions, (start_ns, end_ns): (i64, i64)) -> Result<()> {
+/// Prints the lines of a query page by page, and returns their number.
+async fn lines(client: &Client, options: &QueryOptions, (start_ns, end_ns): (i64, i64)) -> Result<usize> {
     let mut pager = Pager::new(options, start_ns, end_ns);
     let mut progress = ProgressBar::new("reading", pager.total_ms(), options.quiet);
     let mut printer = LinePrinter::new(options.output, options.no_labels);
@@ -125,11 +135,16 @@ async fn lines(client: &Client, options: &QueryOptions, (start_ns, end_ns): (i64
     }
     drop(progress);
     print_summary(options, pager.line_count(), end_ns - start_ns);
-    pager.require_complete()
+    pager.require_complete()?;
+    Ok(pager.line_count())
 }
 
-/// Prints the lines of a query that cannot be paged, in the order of the response.
-async fn lines_in_one_request(client: &Client, options: &QueryOptions, range_ns: (i64, i64)) -> Result<()> {
+/// Prints the lines of a query that cannot be paged, in the order of the response, and returns their number.
+async fn lines_in_one_request(
+    client: &Client,
+    options: &QueryOptions,
+    range_ns: (i64, i64),
+) -> Result<usize> {
     let data = whole_result::fetch(client, options, range_ns, count_lines).await?;
     let lines = parse_lines(&data)?;
     LinePrinter::new(options.output, options.no_labels).print(&lines);
@@ -137,7 +152,7 @@ async fn lines_in_one_request(client: &Client, options: &QueryOptions, range_ns:
         print_stats(&data);
     }
     print_summary(options, lines.len(), range_ns.1 - range_ns.0);
-    Ok(())
+    Ok(lines.len())
 }
 
 fn count_lines(data: &Value) -> usize {
@@ -146,8 +161,8 @@ fn count_lines(data: &Value) -> usize {
 }
 
 fn print_summary(options: &QueryOptions, line_count: usize, range_ns: i64) {
-    if !options.quiet {
-        eprintln!("{}", Colors::stderr().dim(&summary(options, line_count, range_ns)));
+    if !options.quiet && !RowLimit::of_query(options).is_reached(line_count) {
+        eprintln!("{}", Colors::stderr().dim(&summary(line_count, range_ns)));
         if line_count == 0 {
             print_ambiguity(options.lang, &options.query);
         }
@@ -163,14 +178,11 @@ fn print_ambiguity(lang: Option<Language>, query: &str) {
     }
 }
 
-fn summary(options: &QueryOptions, line_count: usize, range_ns: i64) -> String {
+fn summary(line_count: usize, range_ns: i64) -> String {
     match line_count {
         0 => {
             let range = Period(range_ns / SECOND_NS * SECOND_NS);
             format!("no lines found in a time range of {range}; try a longer --since")
-        }
-        count if options.limit > 0 && count >= options.limit => {
-            format!("stopped at --limit {}; use --limit 0 to print all lines", options.limit)
         }
         1 => "1 line".to_owned(),
         count => format!("{count} lines"),

@@ -4,8 +4,12 @@
 
 use super::client::Client;
 use super::lines::labels_text;
+use super::row_limit::RowLimit;
 use super::time::request_ranges;
-use crate::args::{LabelsOptions, SelectorOptions, SeriesOptions, TimeRangeOptions, VolumeOptions};
+use super::whole_result::ALL_ROWS;
+use crate::args::{
+    LabelsOptions, OutputFormat, SelectorOptions, SeriesOptions, TimeRangeOptions, VolumeOptions,
+};
 use crate::terminal::{Colors, bytes_text, print_table};
 use anyhow::Result;
 use serde_json::Value;
@@ -129,7 +133,9 @@ pub async fn volume(options: VolumeOptions) -> Result<()> {
     /// Width of the longest bar.
     const BAR_WIDTH: u64 = 30;
     let client = Client::new(&options.connection)?;
-    let mut params = vec![("query", options.selector.clone()), ("limit", options.limit.to_string())];
+    let limit = RowLimit::new(options.limit, OutputFormat::Default);
+    let wanted = if limit.is_all() { ALL_ROWS } else { limit.count };
+    let mut params = vec![("query", options.selector.clone()), ("limit", wanted.to_string())];
     params.extend(options.by.clone().map(|by| ("targetLabels", by)));
     let parts = get_parts(&client, "/loki/api/v1/index/volume", &params, &options.time_range).await?;
     let mut volumes: Vec<(String, u64)> = Vec::new();
@@ -142,12 +148,14 @@ pub async fn volume(options: VolumeOptions) -> Result<()> {
         }
     }
     volumes.sort_by_key(|(_, bytes)| std::cmp::Reverse(*bytes));
-    volumes.truncate(options.limit);
+    volumes.truncate(wanted);
+    let printed = volumes.len();
     let max = volumes.iter().map(|(_, bytes)| *bytes).max().unwrap_or(0).max(1);
     let rows = volumes.into_iter().map(|(series, bytes)| {
         let bar = "█".repeat((bytes * BAR_WIDTH / max) as usize);
         vec![series, bytes_text(bytes), bar]
     });
     print_table(&["series", "bytes", ""], rows.collect());
+    limit.report(printed, "series");
     Ok(())
 }

@@ -19,10 +19,11 @@ pub fn is_table(query: &str) -> bool {
     matches!(query::logql::parse(query), Ok(Expr::Table(_)))
 }
 
-/// Asks for a table and prints it: aligned, with tabs (`raw`), as CSV, or as one JSON object for each row.
-pub async fn print(client: &Client, options: &QueryOptions, range_ns: (i64, i64)) -> Result<()> {
+/// Asks for a table and prints it: aligned, with tabs (`raw`), as CSV, or as one JSON object for each row. Returns the number of rows.
+pub async fn print(client: &Client, options: &QueryOptions, range_ns: (i64, i64)) -> Result<usize> {
     let data = whole_result::fetch(client, options, range_ns, |data| read(data).1.len()).await?;
     let (heading, rows) = read(&data);
+    let row_count = rows.len();
     match options.output {
         OutputFormat::Default => {
             let cell = |cell: &Value| {
@@ -47,7 +48,7 @@ pub async fn print(client: &Client, options: &QueryOptions, range_ns: (i64, i64)
     if options.stats {
         print_stats(&data);
     }
-    Ok(())
+    Ok(row_count)
 }
 
 /// Returns the heading and the rows in the `data` of a response. Empty cells are null.

@@ -1,6 +1,7 @@
 //! `trefoil traces`: lists traces that a TraceQL query finds.
 
 use super::client::Client;
+use super::row_limit::RowLimit;
 use super::{csv, language, metric_result};
 use crate::args::{Language, OutputFormat, TracesOptions};
 use crate::terminal::{local_time_text, print_table};
@@ -22,8 +23,8 @@ const ALL_TRACES_LIMITS: [usize; 2] = [10_000, 262_144];
 pub struct TraceSearch<'a> {
     /// Query in TraceQL.
     pub query: &'a str,
-    /// Maximum number of traces; 0 means all.
-    pub limit: usize,
+    /// Maximum number of traces.
+    pub limit: RowLimit,
     /// Format of the list.
     pub output: OutputFormat,
 }
@@ -32,19 +33,21 @@ pub struct TraceSearch<'a> {
 pub async fn run(options: TracesOptions) -> Result<()> {
     let client = Client::new(&options.connection)?;
     let range_ns = options.time_range.resolve(base::Clock::System.now_ns())?;
-    let search = TraceSearch { query: &options.query, limit: options.limit, output: options.output };
+    let limit = RowLimit::new(options.limit, options.output);
+    let search = TraceSearch { query: &options.query, limit, output: options.output };
     let result = search.run(&client, range_ns).await;
-    result.map_err(|error| language::with_example(error, Language::Traceql, &options.query))?;
-    if options.limit == 0 {
+    let printed = result.map_err(|error| language::with_example(error, Language::Traceql, &options.query))?;
+    limit.report(printed, "traces");
+    if limit.is_all() {
         client.require_complete("the output may be incomplete")?;
     }
     Ok(())
 }
 
 impl TraceSearch<'_> {
-    /// Prints the newest traces in `range_ns`.
-    pub async fn run(&self, client: &Client, range_ns: (i64, i64)) -> Result<()> {
-        let traces = match self.limit {
+    /// Prints the newest traces in `range_ns`, and returns their number.
+    pub async fn run(&self, client: &Client, range_ns: (i64, i64)) -> Result<usize> {
+        let traces = match self.limit.count {
             0 => self.find_all(client, range_ns).await?,
             limit => self.find(client, range_ns, limit).await?,
         };
@@ -71,7 +74,7 @@ impl TraceSearch<'_> {
                     .for_each(|trace| csv::print_row(csv_row(trace).into_iter().chain(selected(trace))));
             }
         }
-        Ok(())
+        Ok(traces.len())
     }
 
     /// Finds as many traces as the server returns, and reports missing data if there may be more.

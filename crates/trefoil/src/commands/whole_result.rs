@@ -1,13 +1,14 @@
 //! Results of LogQL that cannot be read in pages: tables, and lines after `sort by` or `distinct`.
 
 use super::client::{Client, Rejection};
+use super::row_limit::RowLimit;
 use crate::args::QueryOptions;
 use anyhow::Result;
 use query::logql::parse::ast::{Expr, Stage};
 use serde_json::Value;
 
 /// Limit of a request for all rows, because the API has no value that means all.
-const ALL_ROWS: usize = i32::MAX as usize;
+pub const ALL_ROWS: usize = i32::MAX as usize;
 
 /// Whether `text` is a log query with a stage that works on the whole result, such as a sort.
 pub fn has_result_stage(text: &str) -> bool {
@@ -23,7 +24,8 @@ pub async fn fetch(
     range_ns: (i64, i64),
     count_rows: fn(&Value) -> usize,
 ) -> Result<Value> {
-    let wanted = if options.limit == 0 { ALL_ROWS } else { options.limit };
+    let limit = RowLimit::of_query(options);
+    let wanted = if limit.is_all() { ALL_ROWS } else { limit.count };
     let error = match request(client, options, range_ns, wanted).await {
         Ok(data) => return Ok(data),
         Err(error) => error,

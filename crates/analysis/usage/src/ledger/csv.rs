@@ -3,6 +3,7 @@
 use super::{Ledger, Month, MonthTotals};
 use crate::attribution::Dimension;
 use crate::source::{Source, Volume};
+use base::csv::{Quotes, cell};
 use base::unit::SECOND_NS;
 use base::{Error, Result};
 use model::time::rfc3339;
@@ -57,26 +58,9 @@ fn lines(totals: &MonthTotals, start_ns: i64, prefix: &str, columns: usize) -> S
     let [from, until] =
         [totals.complete_from_ns, totals.until_ns].map(|ns| rfc3339(ns / SECOND_NS * SECOND_NS));
     let line = |(names, Volume { bytes, rows, series }): (&[String], Volume)| {
-        let cells: Vec<String> = names.iter().map(|name| cell(name)).collect();
+        let cells = names.iter().map(|name| cell(&name.replace(char::is_control, " "), Quotes::Always));
+        let cells: Vec<String> = cells.collect();
         format!("{prefix},{},{bytes},{rows},{series},{from},{until}\r\n", cells.join(","))
     };
     sums.into_iter().map(line).collect()
-}
-
-/// Quotes a text, with an apostrophe wherever a spreadsheet could see the start of a formula. That includes the places after a
-/// semicolon, because in many locales a spreadsheet splits there and then ignores the quotes.
-fn cell(text: &str) -> String {
-    let mut cell = String::from('"');
-    let mut is_start = true;
-    for c in text.chars().map(|c| if c.is_control() { ' ' } else { c }) {
-        if is_start && "=+-@＝＋－＠".contains(c) {
-            cell.push('\'');
-        }
-        if c == '"' {
-            cell.push('"');
-        }
-        cell.push(c);
-        is_start = c == ';' || (is_start && (c.is_whitespace() || c == '"'));
-    }
-    cell + "\""
 }
