@@ -76,10 +76,11 @@ const withYaml = (method: string, body: string) => ({ method, body, headers: { '
 
 export const fetchIngestRules = (signal?: AbortSignal) => getJson<IngestRules>(PATH, {}, { signal })
 
-export const addIngestRule = (text: string) => getJson<IngestRules>(PATH, {}, withYaml('POST', text))
+export const addIngestRule = (text: string, mayCollide: boolean) =>
+  getJson<IngestRules>(PATH, { allow_collisions: String(mayCollide) }, withYaml('POST', text))
 
-export const replaceIngestRule = (name: string, text: string, version: number) =>
-  getJson<IngestRules>(pathOf(name), { version }, withYaml('PUT', text))
+export const replaceIngestRule = (name: string, text: string, version: number, mayCollide: boolean) =>
+  getJson<IngestRules>(pathOf(name), { version, allow_collisions: String(mayCollide) }, withYaml('PUT', text))
 
 export const replaceIngestRules = (rules: IngestRule[], version: number) =>
   getJson<IngestRules>(PATH, { version }, withYaml('PUT', JSON.stringify({ rules })))

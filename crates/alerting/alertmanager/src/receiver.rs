@@ -103,6 +103,15 @@ trait Receiver: fmt::Debug + Send + Sync {
         Ok(())
     }
 
+    /// Checks for mistakes that keep a notification from some of its recipients. A stored configuration is not checked, so that it still
+    /// reaches the others.
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Invalid`] with the mistake.
+    fn check_recipients(&self) -> Result<()> {
+        Ok(())
+    }
+
     /// Makes sure that no missing value is taken from this host.
     ///
     /// # Errors
@@ -252,6 +261,9 @@ impl CommonOptions {
         own: Option<&ClientOptions>,
         timeout: Duration,
     ) -> Result<(ClientSettings, Option<String>)> {
+        if matches!(self.author, Author::Operator | Author::Tenant) {
+            receiver.check_recipients()?;
+        }
         let options = own.map_or_else(|| self.options.clone(), options_of);
         let checked = match own {
             Some(_) => HttpClient::check(&options),

@@ -109,7 +109,7 @@ impl Content {
 #[derive(Debug, Default)]
 pub struct LoadedFiles {
     pub groups: Vec<(GroupKey, RuleGroup)>,
-    /// One text for each file that cannot be loaded.
+    /// One text for each file that cannot be loaded, and for each conflict between groups.
     pub errors: Vec<String>,
     pub unknown: UnknownFiles,
 }
@@ -174,18 +174,23 @@ fn parse(id: &FileId, content: &Content) -> Result<Vec<(GroupKey, RuleGroup)>> {
     Ok(file.groups.into_iter().map(with_key).collect())
 }
 
-/// Logs a warning about SLOs that share an error budget. They still load, because their alerts work and
-/// rejecting the file would stop all its rules.
-fn warn_of_shared_budgets(groups: &[(GroupKey, RuleGroup)]) {
+/// Returns an error for each SLO that counts other requests towards the error budget of an earlier one, which the API refuses too. Its
+/// group still runs, because its alerts work.
+fn shared_budget_errors(groups: &[(GroupKey, RuleGroup)]) -> Vec<String> {
     let mut seen = BTreeMap::new();
+    let mut errors = Vec::new();
     for (group, definition) in groups {
-        for (budget, _) in error_budgets(definition) {
+        for (budget, sli) in error_budgets(definition) {
             let slo = budget.slo;
-            if let Some(other) = seen.insert((&group.tenant, budget), group) {
-                tracing::warn!(slo, %group, %other, "two SLOs share one error budget; give each its own name");
+            let (other, other_sli) = *seen.entry((&group.tenant, budget)).or_insert((group, sli));
+            if other_sli != sli {
+                errors.push(format!(
+                    "{group}: {other} has an SLO named {slo:?} too, and both share one error budget; set another name"
+                ));
             }
         }
     }
+    errors
 }
 
 pub(crate) fn read_text(path: &Path) -> Result<String> {

@@ -8,7 +8,6 @@ mod router;
 pub mod server;
 mod web;
 
-pub use api_admin::delete::failed_lines::failed_lines_warning;
 pub use api_admin::usage::update as update_process_metrics;
 pub use api_alerts::reports;
 pub use api_common::context::Context;

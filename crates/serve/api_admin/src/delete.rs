@@ -1,10 +1,11 @@
 //! Loki's API to delete log lines.
 
 pub mod all_signals;
-pub mod failed_lines;
+mod failed_lines;
 pub(crate) mod rows;
 pub mod series;
 
+use api_common::anonymous::stands_in_for;
 use api_common::context::Context;
 use api_common::error::{HttpError, HttpResult};
 use api_common::list_reply::ListReply;
@@ -59,8 +60,9 @@ pub(crate) async fn list_requests(
 pub async fn add(State(context): State<Context>, tenants: Tenants, params: Params) -> HttpResult<Response> {
     check_tenant(&context, &tenants)?;
     let now_ns = context.clock().now_ns();
+    let includes_errors = includes_errors(&params) || stands_in_for(context.config(), "loki");
     let (range, params) = compile_in_turn(tenants.single()?, move || {
-        check_log_query(params.get("query"))?;
+        check_log_query(params.get("query"), includes_errors)?;
         Ok::<_, HttpError>((check(&params, now_ns)?, params))
     })
     .await?;
@@ -140,15 +142,22 @@ pub(crate) fn check_tenant(context: &Context, tenants: &Tenants) -> HttpResult<(
     Ok(())
 }
 
-/// Rejects a query that needs too much memory, or that contains a size which would be rounded and so delete different lines than intended.
+/// Whether the request is meant to delete the lines on which a parser or a comparison of its query fails.
+pub(crate) fn includes_errors(params: &Params) -> bool {
+    params.get("include_errors") == "true"
+}
+
+/// Rejects a query that needs too much memory, or that would delete other lines than intended, because a size in it would be rounded or
+/// it selects lines with errors.
 ///
 /// # Errors
 /// 400 with the reason.
-pub(crate) fn check_log_query(text: &str) -> HttpResult<()> {
+pub(crate) fn check_log_query(text: &str, includes_errors: bool) -> HttpResult<()> {
     query_memory_bytes(text)?;
     match query::logql::parse::size_warning(text) {
         Some(warning) => Err(HttpError::bad_request(format!("nothing was deleted: {warning}"))),
-        None => Ok(()),
+        None if includes_errors => Ok(()),
+        None => failed_lines::check_failed_lines(text),
     }
 }
 

@@ -1,5 +1,7 @@
 //! `/trefoil/api/v1/ingest_rules`: lists and changes the ingest rules of a tenant.
 
+mod collisions;
+
 use api_common::context::Context;
 use api_common::error::{HttpError, HttpResult};
 use api_common::params::Params;
@@ -72,7 +74,12 @@ pub async fn remove(
 
 async fn change(tenants: &Tenants, context: &Context, request: &Parts, edit: Edit) -> HttpResult {
     let tenant = tenants.single()?;
-    let expected = expected_version(request)?;
+    let params = Params::parse(request.uri.query().unwrap_or(""))?;
+    let expected = expected_version(request, &params)?;
+    if params.get("allow_collisions") != "true" {
+        let stored = store(context)?.known(tenant);
+        collisions::check(context, tenants, &edit, &stored.rules).await?;
+    }
     let author = tenants.principal().map_or("", |principal| principal.name());
     let Some(list) =
         store(context)?.edit(tenant, &edit, expected, author, &context.services().ingest_hash_key()).await?
@@ -91,8 +98,7 @@ fn store(context: &Context) -> HttpResult<&Arc<IngestRuleStore>> {
     context.services().ingest_rule_store.as_ref().ok_or_else(missing)
 }
 
-fn expected_version(request: &Parts) -> HttpResult<Option<u64>> {
-    let params = Params::parse(request.uri.query().unwrap_or(""))?;
+fn expected_version(request: &Parts, params: &Params) -> HttpResult<Option<u64>> {
     let tag = request.headers.get(header::IF_MATCH).map(|tag| String::from_utf8_lossy(tag.as_bytes()));
     let Some(text) = params.all("version").next().or(tag.as_deref()).filter(|text| *text != "*") else {
         return Ok(None);

@@ -24,7 +24,7 @@ const SOURCES_MAX: usize = 3;
 #[derive(Default, Serialize)]
 pub struct Collisions {
     /// Number of original series that collide with another one after the rules.
-    series: usize,
+    pub series: usize,
     examples: Vec<Collision>,
 }
 

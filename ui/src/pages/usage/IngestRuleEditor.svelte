@@ -28,7 +28,8 @@
 
   const title = $derived(stored ? `Edit ingest rule ${stored.name}` : 'New ingest rule')
   const preview = ask((signal) => (isPreviewed ? previewIngestRule(text, signal) : undefined))
-  const isHarmful = $derived(Boolean(preview.data?.collisions.series || preview.data?.dependents.affected_queries))
+  const collides = $derived(Boolean(preview.data?.collisions.series))
+  const isHarmful = $derived(collides || Boolean(preview.data?.dependents.affected_queries))
   // A server that is too busy for a preview may need the rule most.
   const canSave = $derived(session.canChangeIngestRules && isPreviewed && !preview.loading)
   const saving = new Mutation()
@@ -45,7 +46,7 @@
   }
 
   async function save(): Promise<void> {
-    await (stored ? replaceIngestRule(stored.name, text, stored.version) : addIngestRule(text))
+    await (stored ? replaceIngestRule(stored.name, text, stored.version, collides) : addIngestRule(text, collides))
     notice.show('The ingest rule is saved.')
     close(true)
   }

@@ -112,6 +112,22 @@ impl Receiver for EmailConfig {
         self.tls_config.as_ref().map_or(Ok(()), network::check_client_config)
     }
 
+    fn check_recipients(&self) -> Result<()> {
+        let mut entries = Mailbox::parse_list(&self.to);
+        entries.retain(|entry| entry.name.is_some() || !entry.address.is_empty());
+        let is_template = self.to.contains("{{");
+        // Without any address, each delivery fails and says why.
+        let skips_some =
+            entries.iter().any(Mailbox::has_address) && !entries.iter().all(Mailbox::has_address);
+        if skips_some && !is_template {
+            let to = truncated(self.to.clone(), QUOTED_CHARS_MAX);
+            return Err(Error::invalid(format!(
+                "to: {to:?} has an entry without an email address; write each as name@example.org, and quote a name that has a comma"
+            )));
+        }
+        Ok(())
+    }
+
     fn target(&self) -> &str {
         &self.to
     }

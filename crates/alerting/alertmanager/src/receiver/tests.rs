@@ -241,6 +241,19 @@ fn a_mail_needs_an_address_and_may_have_a_long_word() {
 }
 
 #[test]
+fn a_new_configuration_has_no_recipient_that_would_be_skipped() {
+    for (to, is_valid) in [
+        ("a@b, root", false),
+        ("a@b, c@d", true),
+        ("\"Lee, Anna\" <a@b>", true),
+        ("a@b, {{ .CommonLabels.owner }}", true),
+    ] {
+        let receiver = format!("email_configs: [{{to: '{to}', from: t@example.org, smarthost: localhost}}]");
+        assert_eq!(config(&receiver).integrations(Trust::Full).is_ok(), is_valid, "{to}");
+    }
+}
+
+#[test]
 fn mails_have_short_lines() {
     let to = (0..100).map(|number| format!("<user{number}@example.org>")).collect::<Vec<_>>().join(", ");
     let receiver = format!(

@@ -33,6 +33,24 @@ fn files_are_found_by_pattern_and_by_tenant() {
 }
 
 #[test]
+fn slos_of_different_requests_cannot_share_a_name() {
+    let dir = tempfile::tempdir().unwrap();
+    let files =
+        RuleFiles { patterns: vec![dir.path().join("*.yml").display().to_string()], tenant_directory: None };
+    let write = |name: &str, service: &str| {
+        fs::write(dir.path().join(name), format!("slos: [{{name: shop, service: {service}, target: 99}}]"))
+            .unwrap();
+    };
+    write("a.yml", "cart");
+    write("b.yml", "cart");
+    assert_eq!(files.read().unwrap().len(), 2);
+    write("b.yml", "payment");
+    let loaded = FileWatch::default().check(&files, Trigger::Reload).unwrap();
+    assert_eq!(loaded.groups.len(), 2, "the alerts of both still run");
+    assert!(loaded.errors.concat().contains("share one error budget"), "{loaded:?}");
+}
+
+#[test]
 fn errors_name_the_file() {
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join("a.yml");

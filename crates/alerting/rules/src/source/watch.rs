@@ -3,7 +3,7 @@
 //! A file that is being overwritten is missing, empty or cut short for a moment, and is often valid in that state. Loading it
 //! would resolve the alerts of the missing rules. A change therefore counts only when two checks in a row have seen it.
 
-use super::{Content, FileId, LoadedFiles, RuleFiles, parse, warn_of_shared_budgets};
+use super::{Content, FileId, LoadedFiles, RuleFiles, parse, shared_budget_errors};
 use crate::file::RuleGroup;
 use crate::group::GroupKey;
 use std::collections::{BTreeMap, BTreeSet};
@@ -95,7 +95,7 @@ impl FileWatch {
                 }
             }
         }
-        warn_of_shared_budgets(&loaded.groups);
+        loaded.errors.extend(shared_budget_errors(&loaded.groups));
         loaded
     }
 }

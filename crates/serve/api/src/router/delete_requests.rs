@@ -15,7 +15,7 @@ pub fn endpoints() -> Table {
             "/loki/api/v1/delete",
             get(delete::list)
                 .and(POST_OR_PUT, delete::add, Stores(DeleteRequest))
-                .parameters(&["query", "start", "end", "max_interval", "dry_run"])
+                .parameters(&["query", "start", "end", "max_interval", "dry_run", "include_errors"])
                 .action(DeleteLogs)
                 .and(DELETE, delete::cancel, Removes(DeleteRequest))
                 .parameters(parameters::CANCELLATION)
@@ -25,7 +25,7 @@ pub fn endpoints() -> Table {
             "/trefoil/api/v1/deletes",
             get(all_signals::list)
                 .and(POST, all_signals::add, Stores(DeleteRequest))
-                .parameters(&["logs", "metrics", "traces", "start", "end", "dry_run"])
+                .parameters(&["logs", "metrics", "traces", "start", "end", "dry_run", "include_errors"])
                 .and(DELETE, all_signals::cancel, Removes(DeleteRequest))
                 .parameters(parameters::CANCELLATION),
         )

@@ -91,3 +91,16 @@ async fn a_delete_request_with_a_rounded_size_is_rejected() {
         );
     }
 }
+
+#[tokio::test]
+async fn a_delete_request_takes_lines_with_errors_only_on_request() {
+    for path in ["/loki/api/v1/delete?start=1700000000&query", "/trefoil/api/v1/deletes?logs"] {
+        for (parameter, is_rejected) in [("", true), ("&include_errors=true", false)] {
+            let url = url(path, r#"{a="b"} | json | status >= 500"#) + parameter;
+            let request = Request::post(url).body(Body::empty()).unwrap();
+            let body = router().await.oneshot(request).await.unwrap().into_body();
+            let body = body.collect().await.unwrap().to_bytes();
+            assert_eq!(String::from_utf8_lossy(&body).contains("include_errors"), is_rejected, "{body:?}");
+        }
+    }
+}

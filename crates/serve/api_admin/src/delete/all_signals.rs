@@ -1,7 +1,7 @@
 //! `/trefoil/api/v1/deletes`: deletes logs, metrics and traces with one request.
 
 use crate::delete::{
-    REQUEST_ID, cancel_request, check_log_query, check_tenant, list_requests, requests, rows,
+    REQUEST_ID, cancel_request, check_log_query, check_tenant, includes_errors, list_requests, requests, rows,
 };
 use api_common::context::Context;
 use api_common::error::{HttpError, HttpResult};
@@ -32,8 +32,9 @@ pub async fn add(State(context): State<Context>, tenants: Tenants, params: Param
     }
     let selectors: Vec<String> = params.all(Signal::Sample.name()).map(str::to_owned).collect();
     let logs: Vec<String> = params.all(Signal::Line.name()).map(str::to_owned).collect();
+    let includes_errors = includes_errors(&params);
     let check = move || {
-        logs.iter().try_for_each(|text| check_log_query(text))?;
+        logs.iter().try_for_each(|text| check_log_query(text, includes_errors))?;
         selectors.iter().filter(|text| !text.is_empty()).try_for_each(|text| check_selector(text))
     };
     compile_in_turn(tenants.single()?, check).await?;
@@ -51,9 +52,8 @@ pub async fn add(State(context): State<Context>, tenants: Tenants, params: Param
     }
     let id = requests(&context)?.add(tenants.single()?, &queries, range).await?;
     let mut body = json!({ "request_id": id });
-    let warnings = rows::warnings(&context, tenants.single()?, &queries, range);
-    if !warnings.is_empty() {
-        body["warnings"] = json!(warnings);
+    if let Some(warning) = rows::inexact_range_warning(&context, tenants.single()?, &queries, range) {
+        body["warnings"] = json!([warning]);
     }
     let mut response = json_response(body.to_string().into_bytes());
     *response.status_mut() = StatusCode::ACCEPTED;

@@ -1,6 +1,7 @@
 //! Detects delete requests that would remove more log lines than they appear to. A comparison lets through lines whose value is not a
 //! number, and a negation lets through lines that the parser cannot read.
 
+use api_common::error::{HttpError, HttpResult};
 use query::logql::parse::ast::{Expr, LabelFilter, Stage};
 
 const ERROR_LABEL: &str = "__error__";
@@ -33,14 +34,17 @@ fn filters(stages: &[Stage]) -> impl Iterator<Item = &LabelFilter> {
     })
 }
 
-/// Returns a warning if the LogQL `query` selects lines that it fails to parse or compare, and has no `__error__` filter to show that this
-/// is intended.
-pub fn failed_lines_warning(query: &str) -> Option<String> {
-    let Ok(Expr::Log(log)) = query::logql::parse(query) else { return None };
+/// Rejects a LogQL `query` that selects lines which it fails to parse or compare, and has no `__error__` filter to show that this is
+/// intended.
+///
+/// # Errors
+/// 400 with both ways to decide.
+pub fn check_failed_lines(query: &str) -> HttpResult<()> {
+    let Ok(Expr::Log(log)) = query::logql::parse(query) else { return Ok(()) };
     let has =
         |test: &dyn Fn(&LabelFilter) -> bool| filters(&log.stages).any(|filter| has_comparison(filter, test));
     if has(&|one| matches!(one, LabelFilter::Text(matcher) if matcher.name == ERROR_LABEL)) {
-        return None;
+        return Ok(());
     }
     let may_fail =
         |stage: &Stage| matches!(stage, Stage::Json(_) | Stage::Unpack | Stage::Logfmt { strict: true, .. });
@@ -48,12 +52,13 @@ pub fn failed_lines_warning(query: &str) -> Option<String> {
     let passes_unparsed = parsed.is_some_and(|stages| !filters(stages).any(needs_label));
     // Two cases select failed lines: a parser that may fail without a later filter that requires a label, and
     // any comparison that is not a text matcher, such as `status > 500`.
-    (passes_unparsed || has(&|one| !matches!(one, LabelFilter::Text(_)))).then(|| {
-        format!(
-            "`{query}` also selects the lines that it cannot parse or compare; end it with \
-             `| {ERROR_LABEL}=\"\"` to keep them"
-        )
-    })
+    if passes_unparsed || has(&|one| !matches!(one, LabelFilter::Text(_))) {
+        return Err(HttpError::bad_request(format!(
+            "nothing was deleted: `{query}` also selects the lines that it cannot parse or compare; end it with \
+             `| {ERROR_LABEL}=\"\"` to keep them, or delete them too with --include-errors (in the API, include_errors=true)"
+        )));
+    }
+    Ok(())
 }
 
 #[cfg(test)]
@@ -62,7 +67,7 @@ mod tests {
 
     #[test]
     fn a_query_that_passes_failed_lines_must_say_so() {
-        let warns = |stages: &str| failed_lines_warning(&format!(r#"{{app="shop"}} {stages}"#)).is_some();
+        let warns = |stages: &str| check_failed_lines(&format!(r#"{{app="shop"}} {stages}"#)).is_err();
         for stages in [
             "| json | status >= 500",
             "| logfmt | took > 1s",

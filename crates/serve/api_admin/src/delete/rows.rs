@@ -1,6 +1,5 @@
 //! Shared by all endpoints that create delete requests: determines a request's time range, and runs its dry run.
 
-use super::failed_lines::failed_lines_warning;
 use api_common::context::Context;
 use api_common::error::{HttpError, HttpResult};
 use api_common::params::Params;
@@ -51,20 +50,6 @@ pub async fn stored_part(
         newest_ns = newest_ns.max(stored_ns.unwrap_or(now_ns));
     }
     TimeRange::new(range.start_ns, range.end_ns.min(newest_ns.saturating_add(1)))
-}
-
-/// The reasons why a request may delete other rows than it seems to.
-pub fn warnings(
-    context: &Context,
-    tenant: &Tenant,
-    queries: &[(Signal, &str)],
-    range: TimeRange,
-) -> Vec<String> {
-    let of_queries = queries.iter().filter_map(|(signal, query)| match signal {
-        Signal::Line => failed_lines_warning(query),
-        Signal::Sample | Signal::Span => None,
-    });
-    inexact_range_warning(context, tenant, queries, range).into_iter().chain(of_queries).collect()
 }
 
 /// Warns if an end of `range` may lie in downsampled or aggregated metrics. A delete request removes only stored samples, and
@@ -145,11 +130,11 @@ pub async fn count(
     };
     let store_of = |signal| all_rows(context, signal);
     let counts = dry_run.count(queries, &store_of).await?;
-    let body = Json(counts_json(queries, &counts, warnings(context, tenant, queries, range)));
+    let body = Json(counts_json(queries, &counts, inexact_range_warning(context, tenant, queries, range)));
     Ok((Extension(Change("dry run; nothing was deleted".to_owned())), body).into_response())
 }
 
-fn counts_json(queries: &[(Signal, &str)], counts: &[MatchingRows], others: Vec<String>) -> Value {
+fn counts_json(queries: &[(Signal, &str)], counts: &[MatchingRows], inexact: Option<String>) -> Value {
     let selection = |((signal, query), count): (&(Signal, &str), &MatchingRows)| json!({"signal": signal.name(), "query": query, "rows": count.rows, "streams": count.streams, "truncated": count.is_cut});
     let warning = counts.iter().any(|count| count.is_cut).then(|| {
         format!(
@@ -159,5 +144,5 @@ fn counts_json(queries: &[(Signal, &str)], counts: &[MatchingRows], others: Vec<
         )
     });
     let selections: Vec<Value> = queries.iter().zip(counts).map(selection).collect();
-    json!({"dry_run": true, "selections": selections, "warnings": Vec::from_iter(warning.into_iter().chain(others))})
+    json!({"dry_run": true, "selections": selections, "warnings": Vec::from_iter(warning.into_iter().chain(inexact))})
 }

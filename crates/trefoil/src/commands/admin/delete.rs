@@ -57,10 +57,6 @@ fn form(selections: &SelectionOptions) -> Form<'_> {
 }
 
 async fn delete_data(client: &Client, options: &DeleteDataOptions) -> Result<()> {
-    let warning = options.selections.logs.iter().find_map(|query| api::failed_lines_warning(query));
-    if let Some(warning) = warning.filter(|_| !options.include_errors) {
-        bail!("nothing was deleted: {warning}, or pass --include-errors to delete them too");
-    }
     let time = |flag, text: &Option<String>| {
         text.as_deref().map(|text| parse_time(flag, text).map(rfc3339)).transpose()
     };
@@ -72,6 +68,7 @@ async fn delete_data(client: &Client, options: &DeleteDataOptions) -> Result<()>
             .into_iter()
             .filter_map(|(name, time)| Some((name, time.as_deref()?))),
     );
+    form.extend(options.include_errors.then_some(("include_errors", "true")));
     delete(client, form, options.approval).await.map(drop)
 }
 

@@ -73,7 +73,6 @@ async fn apply(client: &Client, options: &ApplyIngestRulesOptions) -> Result<()>
     let start =
         rfc3339(Clock::System.now_ns().saturating_sub(parse_duration("--since", &options.since)?.ns()));
     let preview_path = path_with(PREVIEW_PATH, &[], &[("start", &start)])?;
-    let mut colliding = Vec::new();
     for (at, rule) in new.iter().enumerate() {
         let name = text_of(&rule["name"]);
         if new[..at].iter().any(|earlier| earlier["name"] == rule["name"]) {
@@ -88,14 +87,7 @@ async fn apply(client: &Client, options: &ApplyIngestRulesOptions) -> Result<()>
             .with_context(|| format!("cannot preview the rule {name:?}"))?;
         if let Some(preview) = preview {
             preview_lines(name, &preview).iter().for_each(|line| println!("{}", visible(line)));
-            colliding.extend((preview["collisions"]["series"].as_u64() > Some(0)).then_some(name));
         }
-    }
-    if !colliding.is_empty() && !options.allow_collisions && !approval.dry_run {
-        bail!(
-            "nothing was changed, because {} would mix the samples of different series; use label aggregation, or add --allow-collisions",
-            colliding.join(", ")
-        );
     }
     // A dry run needs only the permission to read data, unless it has to name the rules that it would remove.
     if approval.dry_run && !options.prune {
@@ -111,7 +103,7 @@ async fn apply(client: &Client, options: &ApplyIngestRulesOptions) -> Result<()>
     }
     let rules = merge(if options.prune { &[] } else { items(&stored["rules"]) }, &new);
     // With the version, the server rejects the list if somebody else has changed it meanwhile.
-    let path = format!("{PATH}?version={}", stored["version"]);
+    let path = format!("{PATH}?version={}&allow_collisions={}", stored["version"], options.allow_collisions);
     call(client, Method::PUT, &path, Some(&json!({"rules": rules}))).await?;
     println!("stored {}", count_text(new.len() as u64, "ingest rule"));
     Ok(())
