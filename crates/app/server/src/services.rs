@@ -247,9 +247,10 @@ fn watch_health(
 }
 
 /// Adds the server's earlier directory to the object store, unless a move does. Until that ends, reads
-/// through `by_signal` report the missing data.
+/// through `by_signal` report the missing data. They also report the time that a restore has lost.
 async fn copy_older_blocks(foundation: &Foundation, by_signal: &mut PerSignal<SignalStore>) -> Result<()> {
     let Foundation { config, bucket, node, stores, .. } = foundation;
+    backup::restore_gap::warn_in(bucket, by_signal.values_mut().map(|store| &mut store.select));
     let own_stores = stores.by_signal().map(|store| store.operate).into_values().into();
     let views = by_signal.values_mut().into_iter().map(|store| &mut store.select).collect();
     older_blocks::start(config, bucket, own_stores, views, &node.name()).await

@@ -2,8 +2,10 @@
 
 mod document_copies;
 mod left_marker;
+pub mod mount_note;
 pub mod older_blocks;
 pub mod restore;
+pub mod restore_gap;
 pub mod restored_copy;
 pub mod schedule;
 mod states;

@@ -97,8 +97,8 @@ pub(crate) async fn merge_state(
         None => Ok(Vec::new()),
     };
     prepare_format(state, storage, options.dry_run).await?;
-    if is_copy && !options.dry_run {
-        mark_restored_copy(storage, state.installation()).await?;
+    if !options.dry_run {
+        mark_restore(state, storage, is_copy).await?;
     }
     // A dry run over the blocks finds the tenants that will get some.
     let planned = state.restore_blocks(storage, true, &mut |_, _, _| {}).await?;
@@ -149,6 +149,14 @@ pub(crate) async fn merge_state(
         ));
     }
     Ok(report)
+}
+
+/// Tells the servers of `storage` whether it is a copy, and which time it lacks.
+async fn mark_restore(state: &State, storage: &Bucket, is_copy: bool) -> Result<()> {
+    if is_copy {
+        mark_restored_copy(storage, state.installation()).await?;
+    }
+    Ok(crate::restore_gap::record(storage, state.rows_until_ns(), is_copy).await?)
 }
 
 /// Whether the people of `state` have never been in `storage`, so that nobody can have removed them there.

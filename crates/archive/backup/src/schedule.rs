@@ -3,6 +3,7 @@
 //! The destination is the only record of past backups. A restart or a change of leader therefore neither repeats a backup nor overlooks a
 //! missing one.
 
+use crate::mount_note::check_mount;
 use crate::restored_copy::replaces;
 use crate::states::{
     Destination, HostFiles, Keep, NOT_IN_STORAGE, RunOptions, StateSummary, back_up, open_storage, prune,
@@ -17,7 +18,7 @@ use cluster::installation::DiskNote;
 use config::Config;
 use model::BoxFuture;
 use std::num::NonZeroUsize;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::{sleep, timeout};
@@ -33,9 +34,6 @@ const RUN_TIME_MIN: Duration = Duration::from_secs(60);
 /// A state further in the future than this was recorded with a wrong clock. It must not satisfy the backups that are due before its
 /// timestamp.
 const CLOCK_TOLERANCE_NS: i64 = 10 * MINUTE_NS;
-
-/// File in the data directory with the path of the folder in which this node has last found a backup.
-const FOLDER_NOTE: &str = "backup-folder";
 
 static COMPLETE_UNTIL: Metric = Metric::gauge(
     "trefoil_backup_complete_timestamp_seconds",
@@ -206,7 +204,7 @@ impl ScheduledBackups {
         let storage = open_storage(&self.config).await?;
         storage.set_clock(self.clock.clone());
         let newest = StateSummary::newest_whole(&self.destination).await?;
-        self.check_mount(newest.is_some())?;
+        check_mount(&self.destination, &self.config).await?;
         check_installation(&storage, &self.destination, newest.as_ref(), &self.config).await?;
         let current = due_ns..=self.clock.now_ns().saturating_add(CLOCK_TOLERANCE_NS);
         if let Some(until_ns) = newest.as_ref().and_then(|state| state.complete_until_ns) {
@@ -230,7 +228,7 @@ impl ScheduledBackups {
             must_be_complete: has_incomplete,
         };
         let outcome = back_up(&storage, &self.destination, &options, &mut |_, _, _| {}).await?;
-        self.check_mount(true)?;
+        check_mount(&self.destination, &self.config).await?;
         outcome.check_nothing_lost()?;
         flushed?;
         let until_ns = outcome.complete_until_ns.context(NOT_IN_STORAGE)?;
@@ -240,24 +238,6 @@ impl ScheduledBackups {
         let bytes = outcome.blocks.bytes;
         tracing::info!(destination = %self.destination, state, blocks, bytes, "made a backup");
         Ok(true)
-    }
-
-    /// Rejects a folder that has had states and now has none. Its volume is probably not mounted, and a new backup in the mount point
-    /// would lie on the server's own disk.
-    fn check_mount(&self, has_states: bool) -> Result<()> {
-        if self.destination.states_directory().is_none() {
-            return Ok(());
-        }
-        let note: PathBuf = Path::new(&self.config.common.path_prefix).join(FOLDER_NOTE);
-        let path = self.config.trefoil.backup.destination.as_bytes();
-        match (std::fs::read(&note).is_ok_and(|noted| noted == path), has_states) {
-            (true, false) => bail!(
-                "{} no longer has the earlier backups; mount its volume, or begin anew there with `trefoil backup`",
-                self.destination
-            ),
-            (false, true) => Ok(base::file::replace_file(&note, path)?),
-            _ => Ok(()),
-        }
     }
 
     async fn flush(&self) -> Result<()> {

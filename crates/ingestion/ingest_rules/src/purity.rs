@@ -29,6 +29,7 @@ fn rejection(subject: &str, reason: &str, advice: &str) -> Error {
 pub fn check_stage(stage: &Value) -> Result<()> {
     check_tenant_label(stage)?;
     for (name, keys) in stage.as_object().into_iter().flatten() {
+        check_keys(name, keys)?;
         if let Some((reason, advice)) = stage_problem(name, keys) {
             return Err(rejection(&format!("the stage {name}"), reason, advice));
         }
@@ -70,6 +71,21 @@ fn stage_problem(name: &str, keys: &Value) -> Option<(&'static str, &'static str
 
 fn texts(list: &Value) -> impl Iterator<Item = &str> {
     list.as_array().into_iter().flatten().filter_map(Value::as_str)
+}
+
+/// Rejects unknown keys, which the agent only logs.
+fn check_keys(name: &str, keys: &Value) -> Result<()> {
+    let Some((_, known)) = agent_config::STAGES.iter().find(|(stage, _)| *stage == name && name != "metrics")
+    else {
+        return Ok(());
+    };
+    let mut keys = keys.as_object().into_iter().flat_map(serde_json::Map::keys);
+    match keys.find(|key| !known.iter().any(|setting| setting.name == **key)) {
+        Some(key) => {
+            Err(Error::invalid(format!("the stage {name} has no key {key:?}; correct or remove it")))
+        }
+        None => Ok(()),
+    }
 }
 
 /// Rejects the label by which an agent chooses the tenant.

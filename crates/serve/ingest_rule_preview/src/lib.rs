@@ -110,6 +110,13 @@ pub struct Report {
     pub warnings: Vec<String>,
 }
 
+impl Report {
+    /// Whether the rules give different series the same labels.
+    pub fn has_collisions(&self) -> bool {
+        self.collisions.series > 0
+    }
+}
+
 #[derive(Clone, Copy, Serialize)]
 struct Amount {
     rows: i64,

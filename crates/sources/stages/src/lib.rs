@@ -418,6 +418,7 @@ pub const STAGE_NAMES: &[&str] = &[
 ];
 
 fn parse_stage(name: &str, value: &Value, context: &StageContext) -> Result<Box<dyn Stage>> {
+    check_keys(name, value)?;
     Ok(match name {
         "cri" => {
             let config = keys(name, value)?;
@@ -482,16 +483,32 @@ pub fn can_mask(stages: &Value) -> bool {
     })
 }
 
-/// Settings of the stage `name`. An unknown key is an error, because the stage would keep data that the configuration is meant to
-/// remove, or miss a field on which a later stage depends.
+/// Stages that select lines or change them irreversibly. With a misspelt key they would let through data that the configuration
+/// is meant to remove.
+const CHOOSING: &[&str] =
+    &["drop", "limit", "luhn", "match", "replace", "sampling", "secretfilter", "tenant", "transform"];
+
+/// Rejects unknown keys if the stage is one of `CHOOSING`.
+fn check_keys(name: &str, value: &Value) -> Result<()> {
+    let known = settings::STAGES.iter().find(|(stage, _)| *stage == name && CHOOSING.contains(stage));
+    let Some((_, known)) = known else { return Ok(()) };
+    let mut keys = value.as_object().into_iter().flat_map(serde_json::Map::keys);
+    match keys.find(|key| !known.iter().any(|setting| setting.name == **key)) {
+        Some(key) => Err(Error::invalid(format!(
+            "unknown key {key:?}, without which other lines would be sent than the file says; correct or remove it"
+        ))),
+        None => Ok(()),
+    }
+}
+
+/// Settings of the stage `name`. Other keys have no effect, as in Promtail, and are logged.
 fn keys<T: DeserializeOwned>(name: &str, value: &Value) -> Result<T> {
     let known = settings::STAGES.iter().find(|(stage, _)| *stage == name).map_or(&[][..], |(_, known)| known);
     let mut used = serde_json::Map::new();
     for (key, value) in value.as_object().into_iter().flatten() {
         if !known.iter().any(|setting| setting.name == key) {
-            return Err(Error::invalid(format!("unknown key {key:?}; correct or remove it")));
-        }
-        if !value.is_null() {
+            tracing::warn!(%key, "a key of a stage is not known and has no effect");
+        } else if !value.is_null() {
             used.insert(key.clone(), value.clone());
         }
     }

@@ -434,7 +434,6 @@ fn wrong_stages_are_refused_with_their_name() {
         ("[{regex: {expression: '('}}]", "stage regex: error parsing regexp"),
         ("[{drop: {}}]", "stage drop: set at least one"),
         ("[{drop: {source: level, expresion: debug}}]", "stage drop: unknown key \"expresion\""),
-        ("[{json: {expressions: {a: b}, sorce: c}}]", "stage json: unknown key \"sorce\""),
         ("[{match: {selector: 'x'}}]", "stage match: selector"),
         ("[a]", "a stage must be a map"),
     ] {

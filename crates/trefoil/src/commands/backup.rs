@@ -59,6 +59,10 @@ async fn add_state(
     let installation = Installation::find_existing(options.run.source())?;
     let config = installation.load()?.config;
     refuse_folder_of_server(destination, &config)?;
+    if options.new {
+        backup::mount_note::forget(destination, &config)?;
+    }
+    backup::mount_note::check_mount(destination, &config).await?;
     let storage = super::storage::open_existing(&config).await?;
     backup::schedule::check_destination(&storage, destination, &config).await?;
     let flushed = flush_installation(&storage, &options.connection, &config).await;
@@ -71,6 +75,7 @@ async fn add_state(
     };
     let outcome = backup::back_up(&storage, destination, &run, &mut progress_bars()).await?;
     print_outcome(&outcome, destination);
+    backup::mount_note::check_mount(destination, &config).await?;
     let has_no_blocks = outcome.blocks.blocks + outcome.blocks.present == 0 && outcome.lost.is_empty();
     // Only the server can confirm that it has no data.
     if has_no_blocks && let Err(error) = &flushed {

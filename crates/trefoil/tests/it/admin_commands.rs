@@ -97,6 +97,51 @@ async fn lines_that_a_query_cannot_parse_are_deleted_only_on_request() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn no_client_stores_a_rule_that_merges_series_by_accident() {
+    let server = start_with_lines(Server::with_defaults(), &[]).await;
+    let time = (now_ns() - 60_000_000_000).to_string();
+    let point = |pod: &str| json!({"timeUnixNano": time, "asDouble": 1.0, "attributes": [{"key": "pod", "value": {"stringValue": pod}}]});
+    let metric = json!({"name": "hits", "gauge": {"dataPoints": [point("a"), point("b")]}});
+    post(
+        &server,
+        "/otlp/v1/metrics",
+        &json!({"resourceMetrics": [{"scopeMetrics": [{"metrics": [metric]}]}]}),
+    )
+    .await;
+    let relabeling = json!([{"action": "labeldrop", "regex": "pod"}]);
+    let rule = json!({"name": "no-pod", "signal": "metrics", "selector": "hits", "action": "relabel", "relabel_configs": relabeling});
+    let request = http_client().post(format!("{}/trefoil/api/v1/ingest_rules", server.url()));
+    assert_eq!(request.body(rule.to_string()).send().await.unwrap().status(), 400);
+    let file = server.dir().join("rule.yaml");
+    std::fs::write(&file, rule.to_string()).unwrap();
+    let apply = ["ingest-rules", "apply", file.to_str().unwrap(), "--yes"];
+    assert!(failure(&server, &apply).contains("--allow-collisions"));
+    run_on(&server, &[&apply[..], &["--allow-collisions"]].concat());
+    // A rule that is stored already needs no second consent.
+    run_on(&server, &apply);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_csv_has_all_rows_and_other_formats_name_their_limit() {
+    let lines = Vec::from_iter((0..40).map(|number| format!("number={number}")));
+    let lines = Vec::from_iter(lines.iter().map(String::as_str));
+    let server = start_with_lines(Server::with_defaults(), &lines).await;
+    for query in [r#"{app="shop"}"#, r#"{app="shop"} | logfmt | stats count() by (number)"#] {
+        for (format, line_count, is_cut) in [("csv", 41, false), ("jsonl", 30, true)] {
+            let done =
+                trefoil(&["query", query, "-q", "-o", format, "--addr", &server.url()]).output().unwrap();
+            let note = String::from_utf8(done.stderr).unwrap();
+            assert_eq!(
+                String::from_utf8(done.stdout).unwrap().lines().count(),
+                line_count,
+                "{query}: {note}"
+            );
+            assert_eq!(note.contains("stopped at --limit 30"), is_cut, "{query}: {note}");
+        }
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn ingest_rules_are_previewed_stored_exported_and_removed() {
     let server = start_with_lines(Server::with_defaults(), &["health", "noise", "paid"]).await;
     let file = server.dir().join("rules.yaml");

@@ -218,6 +218,8 @@ async fn a_folder_that_has_lost_its_backups_gets_none_until_the_operator_begins_
     server.start().await;
     wait_for_text("mount its volume", async || server.log_tail()).await;
     assert!(status(&server).await.contains(MISSED) && !folder.exists());
-    run(&mut command(&server, &["backup"]));
+    let refused = command(&server, &["backup"]).output().unwrap();
+    assert!(String::from_utf8_lossy(&refused.stderr).contains("mount its volume") && !folder.exists());
+    run(&mut command(&server, &["backup", "--new"]));
     wait_for("the end of the warning", async || !status(&server).await.contains(MISSED)).await;
 }

@@ -367,7 +367,8 @@ impl Cluster for HttpCluster {
                 None => false,
             };
             let had_lost_blocks = name.is_none() && self.stores.give_up_lost_blocks().await? > 0;
-            Ok(had_lost_directory || had_lost_rows || had_lost_blocks)
+            let had_gap = name.is_none() && backup::restore_gap::confirm(&self.bucket).await?;
+            Ok(had_gap || had_lost_directory || had_lost_rows || had_lost_blocks)
         })
     }
 }

@@ -264,6 +264,12 @@ impl State {
         self.record.installation.as_deref()
     }
 
+    /// The time up to which the state is complete, or else that at which its newest row was received. `None` without both.
+    pub(crate) fn rows_until_ns(&self) -> Option<i64> {
+        let newest_ns = || self.record.blocks.iter().map(|meta| meta.received_max_ns).max();
+        self.record.complete_until_ns(self.tenant.as_ref()).or_else(newest_ns)
+    }
+
     /// A bucket with the documents and the format version of this state.
     pub fn documents(&self) -> &Bucket {
         &self.documents
