@@ -23,8 +23,6 @@ use wal::{Position, Record, Replay};
 
 /// Bytes of the WAL between two updates of the progress.
 const PROGRESS_STEP_BYTES: u64 = 16 << 20;
-/// During a replay on a full disk, the heads may exceed their budget by the budget divided by this number.
-const EXCESS_SHARE: u64 = 4;
 /// Pause between attempts to read the catalogue after a start without the bucket.
 const OUTAGE_PAUSE: Duration = Duration::from_millis(500);
 
@@ -186,8 +184,9 @@ impl Engine {
         tenant.count_new_streams(tenant.admission.register(batch, &policies));
         tenant.active().insert(batch, position);
         tenant.active().note_arrival(batch, batch.received_ns());
-        let is_flush_due = self.head_budget.must_flush() || tenant.held_bytes() > self.flush_bytes;
-        if is_flush_due && !self.defers_flush() {
+        // A flush may wait for the bucket or for disk space, and no rule would run meanwhile. The process that acknowledged the
+        // rows held them in memory too, so they fit unless the budget has shrunk.
+        if self.head_budget.must_flush() {
             // The WAL gets a new name before the flush writes a checkpoint, because the disk may be a clone whose original
             // still uses the old name.
             if self.is_copied {
@@ -196,14 +195,6 @@ impl Engine {
             self.flush_largest_tenant()?;
         }
         Ok(())
-    }
-
-    /// Whether the replay postpones a due flush because the disk is full. The flush might wait for space, and
-    /// no query would be answered meanwhile. The process that acknowledged the rows held them in memory, too.
-    fn defers_flush(&self) -> bool {
-        let limit_bytes = self.head_budget.limit_bytes();
-        self.head_budget.used_bytes() <= limit_bytes.saturating_add(limit_bytes / EXCESS_SHARE)
-            && self.spare_bytes() == 0
     }
 
     /// Flushes the tenant with the most rows in memory and waits for it.

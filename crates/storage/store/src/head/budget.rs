@@ -7,6 +7,9 @@
 //! The budget also counts the share of each store. A store may use all of it if the others are idle. When
 //! memory gets short, only stores with a large share flush, because a store with few rows would write many
 //! small blocks.
+//!
+//! Samples may exceed the limit by a margin. They are small, and most alerts depend on them, so a backlog of
+//! lines or spans must not keep them out while nothing can be flushed.
 
 use base::{Error, Result};
 use model::{PerSignal, Signal};
@@ -17,6 +20,11 @@ use tokio::sync::Notify;
 
 /// A store's share is large if it is at least the limit divided by this number.
 const LARGE_SHARE: u64 = 8;
+/// Samples may exceed the limit by the limit divided by this number.
+const SAMPLE_MARGIN_SHARE: u64 = 8;
+/// A replay may exceed the limit by the limit divided by this number. Replayed rows need not take exactly the memory that they
+/// had, because they are in one head instead of two, and buffers grow in steps.
+const REPLAY_MARGIN_SHARE: u64 = 2;
 
 /// Memory budget as seen by the store of one signal. Clones share it.
 #[derive(Clone, Debug)]
@@ -83,10 +91,14 @@ impl HeadBudget {
         self.used_bytes() > self.inner.limit_bytes / 4 * 3 && self.has_large_share()
     }
 
-    /// Whether this store must flush before it inserts more rows: the limit is exceeded, and its share is
-    /// large.
+    /// Whether this store must flush before it replays more rows: the limit and the margin of a replay are
+    /// exceeded, and its share is large.
     pub fn must_flush(&self) -> bool {
-        self.used_bytes() > self.inner.limit_bytes && self.has_large_share()
+        self.used_bytes() > self.limit_with_margin(REPLAY_MARGIN_SHARE) && self.has_large_share()
+    }
+
+    fn limit_with_margin(&self, share: u64) -> u64 {
+        self.inner.limit_bytes.saturating_add(self.inner.limit_bytes / share)
     }
 
     /// Whether the share of this store is large, or the largest of all.
@@ -99,7 +111,12 @@ impl HeadBudget {
     /// Reserves `bytes` if they are available.
     pub fn try_reserve(&self, bytes: u64) -> Option<Reservation> {
         let inner = &self.inner;
-        let fits = |used: u64| used.checked_add(bytes).filter(|sum| *sum <= inner.limit_bytes);
+        let limit_bytes = if self.signal.has_floats() {
+            self.limit_with_margin(SAMPLE_MARGIN_SHARE)
+        } else {
+            inner.limit_bytes
+        };
+        let fits = |used: u64| used.checked_add(bytes).filter(|sum| *sum <= limit_bytes);
         inner.used_bytes.try_update(Ordering::Relaxed, Ordering::Relaxed, fits).ok()?;
         self.share().fetch_add(bytes, Ordering::Relaxed);
         Some(Reservation { budget: self.clone(), bytes })

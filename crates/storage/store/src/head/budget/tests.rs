@@ -51,10 +51,23 @@ fn only_stores_with_a_large_share_must_flush() {
     assert_eq!((metrics.share_bytes(), metrics.used_bytes()), (100, 690));
     traces.charge(110);
     assert!(!logs.must_flush() && traces.should_flush() && traces.try_reserve(1).is_none());
+    logs.charge(400);
+    assert!(!logs.must_flush());
     traces.charge(1);
     assert!(logs.must_flush());
     drop(reserved);
-    logs.release(590);
+    logs.release(990);
     metrics.release(99);
     assert_eq!((logs.share_bytes(), metrics.share_bytes(), traces.used_bytes()), (0, 0, 111));
+}
+
+#[test]
+fn a_backlog_of_lines_leaves_room_for_samples() {
+    let logs = HeadBudget::new(800);
+    let [metrics, traces] = [Signal::Sample, Signal::Span].map(|signal| logs.for_signal(signal));
+    logs.charge(800);
+    assert!(logs.try_reserve(1).is_none() && traces.try_reserve(1).is_none());
+    let _reserved = metrics.try_reserve(100).unwrap();
+    assert!(metrics.try_reserve(1).is_none());
+    assert!(!logs.must_flush(), "a replay has room for all that was acknowledged");
 }

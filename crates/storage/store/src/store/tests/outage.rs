@@ -35,6 +35,34 @@ async fn a_store_opens_without_its_bucket_and_catches_up() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_store_opens_without_its_bucket_after_a_backlog_has_filled_the_memory() {
+    let mut setup = TestSetup::new();
+    setup.config.trefoil.head_memory = ByteSize(2 << 20);
+    setup.bucket.set_local_copy(Bucket::memory());
+    let store = setup.open().await;
+    setup.bucket.set_connection(Connection::Refuses);
+    let text = noise(50_000);
+    let mut accepted = 0i64;
+    let error = loop {
+        match store.append(batch("a", &[(accepted, &text)])).await {
+            Ok(_) => accepted += 1,
+            Err(error) => break error,
+        }
+    };
+    assert_eq!(error.kind(), ErrorKind::Busy);
+    assert!(store.engine.head_budget.used_bytes() > 2 * store.engine.flush_bytes);
+    kill(store).await;
+    let store = tokio::time::timeout(Duration::from_secs(20), setup.open()).await.unwrap();
+    assert_eq!(memory_rows(&store), accepted.unsigned_abs());
+    setup.bucket.set_connection(Connection::Works);
+    while !store.engine.catalogue.is_confirmed() {
+        tokio::time::sleep(Duration::from_millis(20)).await;
+    }
+    store.flush(None).await.unwrap();
+    assert_eq!(block_rows(&store), accepted.unsigned_abs());
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_store_opens_and_answers_while_the_bucket_rejects_only_its_catalogue() {
     let setup = TestSetup::new();
     setup.bucket.set_local_copy(Bucket::memory());

@@ -584,7 +584,7 @@ async fn a_log_larger_than_memory_is_replayed() {
         push(&store, "a", &[(ts_ns, text.as_str())]).await;
     }
     kill(store).await;
-    setup.config.trefoil.head_memory = ByteSize(60_000);
+    setup.config.trefoil.head_memory = ByteSize(30_000);
     let store = setup.open().await;
     assert!(blocks(&store) > 3, "{} blocks", blocks(&store));
     assert_eq!(texts(&store).await.len(), 300);
