@@ -45,6 +45,13 @@ fn encode(message: &impl Serialize) -> Result<Bytes> {
     bytes.map(Bytes::from).map_err(|e| Error::bug("a message has no JSON").with_source(e))
 }
 
+fn silent_ingester(name: &str) -> Error {
+    Error::unavailable(format!(
+        "the ingester {name} may have data that is to be deleted, but it does not answer; start it, or run \
+         `trefoil cluster forget {name}` if it is gone for good"
+    ))
+}
+
 /// Operates on this node's store. A flush applies to the stores on all ingesters.
 pub struct OperateAll {
     local: Arc<dyn Operate>,
@@ -86,10 +93,7 @@ impl OperateAll {
     ) -> Result<JoinAll<BoxFuture<'a, Result<Bytes>>>> {
         let others = || view.all_ingesters().filter(|status| !view.is_own(&status.member.name));
         if let Some(missing) = others().find(|status| !status.is_healthy) {
-            return Err(Error::unavailable(format!(
-                "the ingester {} may have data that is to be deleted, but it does not answer; start it",
-                missing.member.name
-            )));
+            return Err(silent_ingester(&missing.member.name));
         }
         let requests = others().map(|status| {
             let request = Request { operation, body: body.clone(), timeout: FLUSH_TIMEOUT };
@@ -166,6 +170,10 @@ impl Operate for OperateAll {
         Box::pin(async move {
             let body = encode(&EraseMessage { signal: self.signal, step })?;
             let view = self.network.view.borrow().clone();
+            // A missing ingester outlasts its gossip record. If it is only paused, it will flush its heads when it goes on.
+            if let Some(name) = view.missing_ingesters().find(|name| !view.is_own(name)) {
+                return Err(silent_ingester(name));
+            }
             let requests = self.ask_ingesters(&view, ERASE, body)?;
             let (own, others) = tokio::join!(self.local.erase_logs(step), requests);
             own?;

@@ -100,6 +100,11 @@ impl View {
         })
     }
 
+    /// The names of the [missing members](View::missing_members) that are ingesters.
+    pub fn missing_ingesters(&self) -> impl Iterator<Item = &Arc<str>> {
+        self.missing_members().filter(|(_, member)| member.has_role(Role::Ingester)).map(|(name, _)| name)
+    }
+
     /// The missing members that have no gossip record, so that [`View::members`] lacks them.
     pub fn unlisted_members(&self) -> impl Iterator<Item = (&Arc<str>, &ExpectedMember)> {
         self.missing_members().filter(|(name, _)| self.member(name).is_none())
@@ -162,8 +167,7 @@ impl View {
             Some(status) => !status.is_released,
             None => self.missing_disks.iter().any(|disk| *disk.node == *name),
         };
-        let missing = self.missing_members().filter(|(_, member)| member.has_role(Role::Ingester));
-        let released = missing.filter(|(name, _)| !is_counted(name)).count();
+        let released = self.missing_ingesters().filter(|name| !is_counted(name)).count();
         copies.min(self.ingester_count() + released) / 2 + 1
     }
 

@@ -171,6 +171,7 @@ async fn successive_deaths_do_not_lower_the_quorum_until_the_nodes_are_forgotten
             world.start("a", Role::ALL, Some(3)).await;
         }
         assert_eq!(world.missing(), ["b", "c"]);
+        assert_eq!(world.nodes["a"].members.view().missing_ingesters().count(), 2, "deletions wait for them");
         assert_eq!(world.days("a"), [Some(90); 2]);
         assert_eq!(world.nodes["a"].members.view().write_quorum(3), 2);
     }
