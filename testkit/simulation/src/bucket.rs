@@ -72,11 +72,15 @@ impl Bucket {
             response(StatusCode::SERVICE_UNAVAILABLE, &[], "<Error><Code>SlowDown</Code></Error>")
         } else if key.is_empty() {
             response(StatusCode::OK, &[], self.list(&prefix, request))
+        } else if request.method().is_safe() && self.withholds(&key) {
+            no_such_key()
         } else {
             self.access(&key, request)
         };
         if !request.method().is_safe() {
-            if client == Host::Node(NodeId::STRANGER) && !OPEN_KEYS.iter().any(|open| key.starts_with(open)) {
+            let is_intruder = client == Host::Node(NodeId::STRANGER)
+                && !self.world.history.has_had_stand_in(self.world.now());
+            if is_intruder && !OPEN_KEYS.iter().any(|open| key.starts_with(open)) {
                 self.world.fail(Check::Intrusion, format!("the second installation changes {key}"));
             }
             self.world.log(format_args!(
@@ -98,6 +102,18 @@ impl Bucket {
         })
     }
 
+    fn withholds(&self, key: &str) -> bool {
+        let Some(object) = self.objects.get(key).filter(|_| self.name == NAME) else { return false };
+        let now = self.world.now();
+        self.world.history.faults_during(now..now).any(|fault| match &fault.kind {
+            FaultKind::UnreturnedObjects { prefix } => {
+                let began = Timestamp::UNIX_EPOCH + self.world.unix_time(fault.time.start);
+                key.starts_with(prefix) && object.modified < began
+            }
+            _ => false,
+        })
+    }
+
     fn access(&mut self, key: &str, request: &Request<Bytes>) -> Response<Bytes> {
         match (request.method(), self.objects.get(key)) {
             (&Method::PUT, Some(_)) if request.headers().contains_key("if-none-match") => {
@@ -113,7 +129,7 @@ impl Bucket {
                 response(StatusCode::NO_CONTENT, &[], "")
             }
             (_, Some(object)) => object.read(request),
-            (_, None) => response(StatusCode::NOT_FOUND, &[], "<Error><Code>NoSuchKey</Code></Error>"),
+            (_, None) => no_such_key(),
         }
     }
 
@@ -164,6 +180,10 @@ impl Object {
         ];
         response(status, &headers, self.content.slice(range))
     }
+}
+
+fn no_such_key() -> Response<Bytes> {
+    response(StatusCode::NOT_FOUND, &[], "<Error><Code>NoSuchKey</Code></Error>")
 }
 
 /// Empty if the request lacks the parameter.

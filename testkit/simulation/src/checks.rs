@@ -1,5 +1,6 @@
 //! The senders, readers and receivers around the servers. Each module plays some of them, and judges by what they see.
 
+mod backlog;
 mod comparison;
 mod events;
 mod maintenance;
@@ -32,6 +33,7 @@ pub async fn run(world: &Rc<World>) {
         Workload::Objects => objects::run(world).boxed_local(),
         Workload::Maintenance => maintenance::run(world).boxed_local(),
         Workload::Comparison => comparison::run(world).boxed_local(),
+        Workload::Backlog => backlog::run(world).boxed_local(),
     });
     tokio::join!(
         join_all(workloads),

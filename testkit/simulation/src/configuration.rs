@@ -81,6 +81,13 @@ pub fn stranger(history: &History, kind: Stranger, storage: Storage) -> Value {
     config
 }
 
+/// The [`SERVER_FILE`] of a stand-in. It leaves the rules of the tenants alone, because it lacks their recent rows.
+pub fn stand_in(history: &History, storage: Storage) -> Value {
+    let mut config = stranger(history, Stranger::SingleServer, storage);
+    config["ruler"]["enable_api"] = false.into();
+    config
+}
+
 pub fn server(history: &History, id: NodeId, storage: Storage) -> Value {
     let settings = &history.settings;
     let node = history.node(id);

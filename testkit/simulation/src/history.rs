@@ -42,7 +42,7 @@ pub struct History {
 pub struct NodeId(pub u8);
 
 impl NodeId {
-    /// The server of a [`FaultKind::SecondInstallation`], which is none of the nodes.
+    /// The server of a [`FaultKind::SecondInstallation`] or a [`FaultKind::StandIn`], which is none of the nodes.
     pub const STRANGER: Self = Self(99);
 }
 
@@ -121,6 +121,8 @@ pub enum Workload {
     Maintenance,
     /// Sums and admissions, for the comparison with the same history without faults.
     Comparison,
+    /// More lines than `flush_bytes` during an outage of the bucket, before a restart.
+    Backlog,
 }
 
 /// A monitored service, which has a rule group of its own.
@@ -189,6 +191,10 @@ pub enum FaultKind {
     LostObjects {
         prefix: String,
     },
+    /// The old bucket lists the objects that begin with `prefix` and precede the fault, but answers 404 for them.
+    UnreturnedObjects {
+        prefix: String,
+    },
     /// The receivers answer 503.
     ReceiversDown,
     /// Everything is suspended, as on a laptop. Only the clocks that run meanwhile show it.
@@ -203,6 +209,8 @@ pub enum FaultKind {
         /// Time for which it cannot reach the bucket at first.
         blind_s: Second,
     },
+    /// A server with a new disk and a shorter retention runs on the bucket. Other faults stop the nodes meanwhile.
+    StandIn,
     /// Nodes that start from now on name a new bucket, and the old one as the previous. Other faults restart them.
     /// The old bucket is destroyed as soon as all of them say that the move has ended.
     Move {
@@ -339,6 +347,11 @@ impl History {
 
     pub fn has_late_store(&self) -> bool {
         self.faults.iter().any(|fault| matches!(fault.kind, FaultKind::LateStore(_)))
+    }
+
+    /// Whether a [`FaultKind::StandIn`] has started by `time`.
+    pub fn has_had_stand_in(&self, time: Second) -> bool {
+        self.faults_during(0..time).any(|fault| fault.kind == FaultKind::StandIn)
     }
 
     /// The length of all sleeps up to `time`.

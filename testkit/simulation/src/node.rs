@@ -142,6 +142,18 @@ impl Node {
         std::future::pending().await
     }
 
+    /// Plays a stand-in, which runs once and has ended by the end of `time`. Returns only after an error of the simulator.
+    pub async fn stand_in(mut self, time: Range<Second>) -> Result<()> {
+        let world = self.world.clone();
+        world.sleep_until(time.start).await;
+        self.start(&configuration::stand_in(&world.history, world.storage()))?;
+        let stop = time.end - TERMINATION_GRACE_S;
+        self.take_turns_until(stop).await?;
+        self.stay_down(Stop::Terminate, &(stop..time.end)).await?;
+        drop(self);
+        std::future::pending().await
+    }
+
     async fn supervise_until(&mut self, end: Second) -> Result<()> {
         while self.world.now() < end {
             if self.process.is_none() {

@@ -56,6 +56,9 @@ fn simulate(history: History, programs: &Programs, is_verbose: bool) -> Result<(
             if let FaultKind::SecondInstallation { kind, blind_s } = fault.kind {
                 let stranger = Node::new(&world, NodeId::STRANGER, programs, snapshots.clone())?;
                 nodes.spawn_local(stranger.intrude(fault.time.clone(), kind, blind_s));
+            } else if fault.kind == FaultKind::StandIn {
+                let stranger = Node::new(&world, NodeId::STRANGER, programs, snapshots.clone())?;
+                nodes.spawn_local(stranger.stand_in(fault.time.clone()));
             }
         }
         let checked = world.clone();

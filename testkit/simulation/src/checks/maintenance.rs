@@ -99,8 +99,11 @@ async fn check(client: &Client, node: NodeId, ledger: &Ledger) {
     if found.len() < lines.len() {
         fail("have a line twice".to_owned());
     }
-    if let Some(line) = ledger.kept.difference(&found).next().filter(|_| answer.is_complete()) {
-        fail(format!("lack `{line}` without a warning"));
+    // The disk of a stand-in has none of these lines, so a warning about it excuses nothing.
+    let follows_stand_in = answer.status.is_success() && world.history.has_had_stand_in(world.now());
+    let must_be_whole = answer.is_complete() || follows_stand_in;
+    if let Some(line) = ledger.kept.difference(&found).next().filter(|_| must_be_whole) {
+        fail(format!("lack `{line}` without a reason"));
     }
     // A node that is cut off learns of the request later.
     if let Some(line) = ledger.deleted.intersection(&found).next().filter(|_| world.now() >= END) {

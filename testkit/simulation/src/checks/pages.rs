@@ -8,7 +8,7 @@ use super::events;
 use crate::client::{items, text};
 use crate::configuration::{SCRAPE_INTERVAL_S, absence_alert};
 use crate::history::{
-    END, Fault, FaultKind, Host, MINUTE, Replica, Role, SETTLING_S, Second, Service, WARM_UP,
+    END, Fault, FaultKind, Host, MINUTE, NodeId, Replica, Role, SETTLING_S, Second, Service, WARM_UP,
 };
 use crate::http;
 use crate::world::{Check, Violation, World, seconds};
@@ -82,6 +82,10 @@ impl Receivers {
         let now = self.world.now();
         if history.faults_at(now).any(|fault| *fault == FaultKind::ReceiversDown) {
             return StatusCode::SERVICE_UNAVAILABLE;
+        }
+        // A stand-in has receivers of its own.
+        if sender == Host::Node(NodeId::STRANGER) && history.has_had_stand_in(now) {
+            return StatusCode::OK;
         }
         let message: Value = serde_json::from_slice(body).unwrap_or_default();
         let receiver = text(&message["receiver"]).parse().unwrap_or_default();

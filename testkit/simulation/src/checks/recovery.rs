@@ -16,6 +16,9 @@ pub async fn run(world: &Rc<World>) {
             return world.may_have_lost_rows.set(true);
         }
     }
+    if world.history.has_had_stand_in(END) {
+        return world.may_have_lost_rows.set(true);
+    }
     world.sleep_until(END).await;
     super::members::forget_former_names(&mut client).await;
     while let Err(problem) = check(&mut client).await {

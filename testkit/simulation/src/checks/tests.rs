@@ -133,3 +133,16 @@ fn the_old_bucket_is_destroyed_when_the_move_has_ended_which_it_must() {
     assert_eq!(ending_at(900), []);
     assert_eq!(ending_at(END), [Check::UnfinishedMove]);
 }
+
+#[test]
+fn a_node_that_restarts_with_a_backlog_must_load_its_rules() {
+    let outage =
+        Fault { time: 100..FAULTS_END, kind: FaultKind::Throttle { prefix: String::new(), percent: 100 } };
+    let faults = [outage, Fault { time: 200..205, ..fault(1, 200, KILL) }];
+    let with_groups = |groups: Value| {
+        let server = move |_: &World, _: &Request<Bytes>| json!({"data": {"groups": groups}});
+        verdicts(&faults, server, backlog::run)
+    };
+    assert_eq!(with_groups(json!([{"name": "Web"}])), []);
+    assert_eq!(with_groups(json!([])), [Check::MissedPage]);
+}

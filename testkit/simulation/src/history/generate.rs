@@ -1,5 +1,7 @@
 //! Draws a history from a seed. Each seed uses only a few kinds of faults, so that one kind neither hides nor excuses all others.
 
+mod scenarios;
+
 use super::{
     END, FAULTS_END, Fault, FaultKind, History, Host, Incident, Link, LinkFault, MINUTE, Node, NodeFault,
     NodeId, Replica, Role, Second, Service, Settings, Stop, Stranger, WARM_UP, Workload,
@@ -7,7 +9,7 @@ use super::{
 use fastrand::Rng;
 
 /// The seeds of `--ci`. The tests of this module say what they must cover.
-pub const CI_SEEDS: &[u64] = &[18771, 3330, 213638, 132813, 20, 28, 1687, 20367, 10791];
+pub const CI_SEEDS: &[u64] = &[18771, 3330, 213638, 132813, 20, 28, 1687, 20367, 10791, 24, 15, 1];
 
 /// The faults of members have random numbers of their own, which leave the other draws of a seed as they are.
 const MEMBERS_SALT: u64 = 0x9a45_cd88_8d59_f0d6;
@@ -15,6 +17,8 @@ const MEMBERS_SALT: u64 = 0x9a45_cd88_8d59_f0d6;
 const INSTALLATION_SALT: u64 = 0x51c3_7be0_24af_98a9;
 /// The same for slow receivers and failing targets.
 const SURROUNDINGS_SALT: u64 = 0x3d07_a6f1_c95b_42e8;
+/// The same for the [`scenarios`].
+const SCENARIOS_SALT: u64 = 0x7c19_e532_8b63_0612;
 
 #[derive(Clone, Copy, PartialEq)]
 enum Family {
@@ -91,6 +95,7 @@ impl History {
         if !history.workloads.contains(&Workload::Comparison) {
             history.add_faults_of_members(&mut Rng::with_seed(seed ^ MEMBERS_SALT));
             history.add_faults_of_installation(&mut Rng::with_seed(seed ^ INSTALLATION_SALT));
+            history.draw_scenario(&mut Rng::with_seed(seed ^ SCENARIOS_SALT));
         }
         history.add_surroundings(&mut Rng::with_seed(seed ^ SURROUNDINGS_SALT));
         history.settings.has_cluster_secret |= history.is_cluster() && history.may_start_without_secret();

@@ -73,8 +73,9 @@ impl History {
         self.node_ids().filter(is_terminated).count()
     }
 
+    /// Whether the installation may miss a disk until an operator confirms its loss. A stand-in leaves with its disk.
     pub fn may_have_lost_data(&self, time: Second) -> bool {
-        self.risky_losses().any(|loss| loss.time.start <= time)
+        self.risky_losses().any(|loss| loss.time.start <= time) || self.has_had_stand_in(time)
     }
 
     /// The faults that destroy the content of a disk while other disks may lack copies of it.

@@ -70,6 +70,7 @@ impl BuiltIn {
             FaultKind::Node(_, NodeFault::Link(Link::To(Host::Bucket), _))
             | FaultKind::LateStore(_)
             | FaultKind::Throttle { .. }
+            | FaultKind::UnreturnedObjects { .. }
             | FaultKind::LostObjects { .. } => matches!(self, Self::RuleGroup | Self::Bucket | Self::Health),
             // The store rejects requests that were signed with a wrong time.
             _ if self == Self::Bucket => fault.steps_clock(),

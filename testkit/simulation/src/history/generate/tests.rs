@@ -101,3 +101,8 @@ fn a_cluster_of_ci_has_successive_deaths_and_loses_the_last_disk() {
 fn a_cluster_of_ci_has_a_late_store_a_second_installation_and_a_move() {
     assert_eq!(missing(&clusters(), ["LateStore", "SecondInstallation", "Move"].map(str::to_owned)), [""; 0]);
 }
+
+#[test]
+fn a_history_of_ci_has_a_backlog() {
+    assert!(histories().iter().any(|history| history.workloads.contains(&Workload::Backlog)));
+}
