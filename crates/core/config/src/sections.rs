@@ -416,7 +416,7 @@ settings! {
         memory_limit: ByteSize = ByteSize(0),
         /// Maximum memory for unflushed data of all tenants and signals. At the limit pushes wait, and after a few seconds are rejected
         /// with status 503. 0 means a quarter of the memory of the container or host, but at most 3 GB. The default limits on series,
-        /// streams and ingestion rates grow with it.
+        /// streams and ingestion rates grow with it. Samples may exceed it by an eighth, so that other data cannot keep them out.
         head_memory: ByteSize = ByteSize(0),
         /// Size at which a tenant's data in memory is flushed to a block, for each signal separately. 0 means a quarter of `head_memory`
         /// for logs and traces, but at most 128 MB, and a third of `head_memory` for metrics, because active series take memory again after
