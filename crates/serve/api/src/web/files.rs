@@ -1,7 +1,7 @@
 //! Files of the web application. Written by `npm run build` in `ui/`.
 
 /// Part of the files' paths that changes with their content.
-pub const VERSION: &str = "v-cdc213e46b72";
+pub const VERSION: &str = "v-afa692a94a30";
 
 /// Name and content of each file.
 #[rustfmt::skip]
