@@ -33,6 +33,8 @@ pub enum Connection {
     RefusesDeletions,
     /// Requests for names that begin with this folder fail at once, and others are answered.
     RefusesFolder(&'static str),
+    /// A create of an existing object fails like a broken connection, as behind a gateway that turns the refusal into status 502.
+    HidesConflicts,
 }
 
 /// Fault of one request. `executed` requests take effect, but their response is lost or late.
@@ -75,6 +77,12 @@ impl FaultInjector {
             Connection::RefusesDeletions if operation == Operation::Delete => Fault::Fail { executed: false },
             Connection::RefusesFolder(folder) if name.starts_with(folder) => Fault::Fail { executed: false },
             Connection::Works | Connection::RefusesDeletions | Connection::RefusesFolder(_) => self.next(),
+            Connection::HidesConflicts => {
+                return request.await.map_err(|error| match error {
+                    object_store::Error::AlreadyExists { .. } => injected_failure(),
+                    other => other,
+                });
+            }
             Connection::Refuses => Fault::Fail { executed: false },
             Connection::Hangs => {
                 tokio::time::sleep(HANGS_FOR).await;
@@ -87,7 +95,7 @@ impl FaultInjector {
                 if executed {
                     drop(request.await);
                 }
-                Err(object_store::Error::Generic { store: "faults", source: "injected failure".into() })
+                Err(injected_failure())
             }
             Fault::Hang { executed: false } => {
                 tokio::time::sleep(self.hang()).await;
@@ -126,6 +134,10 @@ impl FaultInjector {
             _ => Fault::None,
         }
     }
+}
+
+fn injected_failure() -> object_store::Error {
+    object_store::Error::Generic { store: "faults", source: "injected failure".into() }
 }
 
 #[cfg(test)]

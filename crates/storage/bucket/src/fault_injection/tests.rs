@@ -23,3 +23,14 @@ fn faults_are_as_frequent_as_configured_and_repeatable() {
     let without_faults = FaultInjector::new(&FaultInjectionConfig::default());
     assert!((0..1000).all(|_| without_faults.next() == Fault::None));
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_repeated_put_succeeds_behind_a_gateway() {
+    let bucket = crate::Bucket::memory();
+    bucket.set_connection(Connection::HidesConflicts);
+    for _ in 0..2 {
+        bucket.put("a", "mine".into()).await.unwrap();
+    }
+    let error = bucket.put_new("a", "mine".into()).await.unwrap_err();
+    assert_eq!(error.kind(), base::ErrorKind::Unavailable);
+}
