@@ -63,8 +63,7 @@ impl RetentionReporter {
 
     /// The stored setting after the change `proposed`.
     fn changed_setting(&self, proposed: &Retention) -> Setting {
-        let earlier = self.limits.stored().unwrap_or_default();
-        Setting { value: proposed.over(&earlier.value), is_default: false }
+        self.limits.stored().unwrap_or_default().changed(proposed)
     }
 
     /// Returns the settings in force, or, if `proposed` is set, those that would apply if all nodes used it.

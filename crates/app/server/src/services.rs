@@ -250,6 +250,14 @@ fn watch_health(
 /// through `by_signal` report the missing data. They also report the time that a restore has lost.
 async fn copy_older_blocks(foundation: &Foundation, by_signal: &mut PerSignal<SignalStore>) -> Result<()> {
     let Foundation { config, bucket, node, stores, .. } = foundation;
+    // The retention of one directory must not delete the data of an existing installation.
+    if bucket.local_directory().is_none()
+        && node.has_adopted_data()
+        && let Some(directory) = bucket::current_directory(config)
+        && let Err(error) = foundation.retention.take_over_from(&directory).await
+    {
+        tracing::warn!(%error, "cannot take over the stored retention; run `trefoil retention set` again");
+    }
     backup::restore_gap::warn_in(bucket, by_signal.values_mut().map(|store| &mut store.select));
     let own_stores = stores.by_signal().map(|store| store.operate).into_values().into();
     let views = by_signal.values_mut().into_iter().map(|store| &mut store.select).collect();

@@ -14,6 +14,7 @@ use config::Config;
 use migrate::{LoadedConfig, Product};
 use serde::Deserialize as _;
 use serde_json::{Value, json};
+use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::watch;
@@ -106,6 +107,20 @@ impl StoredRetention {
         Ok(())
     }
 
+    /// Stores the setting of the directory that the server had before its object store. A move copies it, but a restore does not.
+    ///
+    /// # Errors
+    /// Errors of the directory and of the bucket.
+    pub async fn take_over_from(&self, directory: &Path) -> Result<()> {
+        let Some(setting) = setting_of_directory(directory).await? else { return Ok(()) };
+        let edit = |description: &mut Description| {
+            if get(description, SETTING).is_none() {
+                put(description, SETTING, json!(setting));
+            }
+        };
+        self.record.change(&edit).await.map(drop)
+    }
+
     /// Applies the newest revision that this process knows.
     fn apply(&self) {
         let description = &self.record.current().description;
@@ -185,11 +200,18 @@ pub async fn with_stored_retention(loaded: &LoadedConfig, bucket: &Bucket) -> Re
     Ok(setting.map_or_else(|| loaded.config.clone(), |setting| setting.applied_to(&loaded.config)))
 }
 
+/// The setting that the storage in `directory` has, as it applies in an object store.
+async fn setting_of_directory(directory: &Path) -> Result<Option<Setting>> {
+    let local = store::folder_bucket(directory)?;
+    let revision = InstallationRecord::open(&local).await.refresh().await?;
+    Ok(setting_in(&revision.description, false))
+}
+
 /// The stored setting; `None` also if this release cannot read it, which keeps everything.
 fn setting_in(description: &Description, has_block_disk: bool) -> Option<Setting> {
     let mut setting = Setting::deserialize(get(description, SETTING)?).ok()?;
     // The default limit was made for a disk, from which the data has moved to an object store.
-    if setting.is_default && !has_block_disk {
+    if setting.is_total_of_disk && !has_block_disk {
         setting.value.total = None;
     }
     Some(setting)
@@ -214,3 +236,6 @@ fn put(description: &mut Description, key: &str, value: Value) {
     keys.insert(key.to_owned(), value);
     description.stored_retention = Some(keys.into());
 }
+
+#[cfg(test)]
+mod tests;

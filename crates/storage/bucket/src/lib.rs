@@ -55,7 +55,9 @@ pub use fault_injection::Connection;
 pub use formats::StoredFormat;
 pub use lost_blocks::LostBlocks;
 pub use metrics::RepairKind;
-pub use moving::{BlockLister, Move, Participants, Process, earlier_directory, prepare_move};
+pub use moving::{
+    BlockLister, Move, Participants, Process, current_directory, earlier_directory, prepare_move,
+};
 pub use peer_caches::PeerCaches;
 pub use read_only::ReadOnlyBucket;
 pub use repairs::Repairs;

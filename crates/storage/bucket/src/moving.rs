@@ -17,7 +17,7 @@ mod steps;
 mod synchronize;
 mod target;
 
-pub use directory::{earlier_directory, prepare_move};
+pub use directory::{current_directory, earlier_directory, prepare_move};
 pub(crate) use route::Route;
 pub(crate) use steps::find_flaw;
 

@@ -43,6 +43,12 @@ impl ClusterNode {
         start() == Some(Start::First)
     }
 
+    /// Whether this process has created the installation for data that had none, such as that of its directory.
+    pub fn has_adopted_data(&self) -> bool {
+        let start = self.start_source();
+        start() == Some(Start::Adopt)
+    }
+
     /// Follows whether this process may delete by its own retention.
     pub fn watch_standing(&self) -> watch::Receiver<Standing> {
         self.standing.subscribe()

@@ -23,6 +23,8 @@ pub struct Setting {
     pub value: Retention,
     /// Whether the first start has stored it, so that nobody has agreed to its deletions.
     pub is_default: bool,
+    /// Whether the first start has derived the total limit from its disk. That stays so through changes that do not name the limit.
+    pub is_total_of_disk: bool,
 }
 
 impl Setting {
@@ -33,7 +35,13 @@ impl Setting {
         let states_period = Signal::ALL.into_iter().any(|signal| !limits.retention(signal).is_zero());
         let mut value = Retention::default();
         value.total = space.filter(|_| !states_period).map(|space| default_limit(space.free_bytes));
-        Self { value, is_default: true }
+        Self { is_total_of_disk: value.total.is_some(), value, is_default: true }
+    }
+
+    /// The setting after somebody has stored the change `proposed`.
+    pub fn changed(&self, proposed: &Retention) -> Self {
+        let is_total_of_disk = self.is_total_of_disk && proposed.total.is_none();
+        Self { value: proposed.over(&self.value), is_default: false, is_total_of_disk }
     }
 
     /// Returns `config` with this retention. A period that `config` states stays.

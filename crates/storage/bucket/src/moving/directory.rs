@@ -20,9 +20,14 @@ pub fn earlier_directory(config: &Config) -> Option<PathBuf> {
     [root.clone(), root.join(prefix)].into_iter().find(has_data)
 }
 
+/// The [`earlier_directory`], unless a server has left it for an object store. Does blocking disk I/O.
+pub fn current_directory(config: &Config) -> Option<PathBuf> {
+    earlier_directory(config).filter(|path| !path.join(LEFT).is_dir())
+}
+
 /// The directory whose move has begun and not ended.
 pub fn moving_directory(config: &Config) -> Option<PathBuf> {
-    earlier_directory(config).filter(|path| path.join(SOURCE).is_file() && !path.join(LEFT).is_dir())
+    current_directory(config).filter(|path| path.join(SOURCE).is_file())
 }
 
 /// Begins the move from the directory of a starting server, if it has one and its object store can take the move. Call it before
@@ -37,7 +42,7 @@ pub fn prepare_move(config: &Config) -> BoxFuture<'_, Result<()>> {
         if names_previous || config.is_cluster_node() || moving_directory(config).is_some() {
             return Ok(());
         }
-        let Some(path) = earlier_directory(config).filter(|path| !path.join(LEFT).is_dir()) else {
+        let Some(path) = current_directory(config) else {
             return Ok(());
         };
         let Some(store) = backend::open_store(config)? else { return Ok(()) };
