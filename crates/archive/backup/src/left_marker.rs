@@ -23,6 +23,9 @@ pub struct Marker {
     pub node: String,
     /// When the object store had all the data, in Unix nanoseconds; `None` until then.
     pub finished_ns: Option<i64>,
+    /// Whether a restore has added the documents. Adding them again would bring back what users have deleted since.
+    #[serde(default)]
+    pub has_documents: bool,
 }
 
 pub async fn read(local: &Bucket) -> Result<Option<Marker>> {
@@ -39,11 +42,15 @@ pub async fn write(local: &Bucket, marker: &Marker) -> Result<()> {
     Ok(())
 }
 
-/// Records in both storages that `node` begins to add the blocks of `local` to `bucket`.
-pub async fn begin_copy(local: &Bucket, bucket: &Bucket, node: &str, ranges: &Ranges) -> Result<()> {
-    let marker = Marker { target: bucket.address().to_owned(), node: node.to_owned(), finished_ns: None };
+/// Records in both storages that `node` begins to add the blocks of `local` to `bucket`, or continues to.
+pub async fn begin_copy(local: &Bucket, bucket: &Bucket, node: &str, ranges: &Ranges) -> Result<Marker> {
+    let target = bucket.address().to_owned();
+    let has_documents =
+        read(local).await?.is_some_and(|earlier| earlier.target == target && earlier.has_documents);
+    let marker = Marker { target, node: node.to_owned(), finished_ns: None, has_documents };
     write(local, &marker).await?;
-    publish(bucket, node, ranges).await
+    publish(bucket, node, ranges).await?;
+    Ok(marker)
 }
 
 /// Records which rows of `node` the bucket lacks, so that no backup counts as complete without them.

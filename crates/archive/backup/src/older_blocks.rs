@@ -3,7 +3,7 @@
 
 use crate::left_marker::{self, Marker, Ranges};
 use crate::report_missing_in;
-use crate::restore::{Options, merge_state};
+use crate::restore::directory;
 use crate::states::State;
 use anyhow::{Result, bail};
 use base::ErrorKind;
@@ -84,7 +84,10 @@ pub async fn start(
         }
         return Ok(());
     }
-    let is_moved = bucket.previous().is_some_and(|previous| previous.local_directory().is_some());
+    let is_routed = bucket.previous().is_some_and(|previous| previous.local_directory().is_some());
+    // A crash or a full disk can leave the marker's folder without the marker.
+    let has_switched = local.check_moves().await.is_err_and(|error| error.kind() == ErrorKind::Invalid);
+    let is_moved = is_routed || has_switched;
     let state = if is_moved { None } else { Some(State::of_directory(&folder).await?) };
     let missing = RwLock::new(state.as_ref().map(State::ranges).unwrap_or_default());
     let node = marker.map_or_else(|| node.to_owned(), |marker| marker.node);
@@ -124,7 +127,7 @@ impl OlderBlocks {
         }
         let target = self.bucket.address().to_owned();
         let finished_ns = Some(self.bucket.clock().now_ns());
-        let marker = Marker { target, node: self.node.clone(), finished_ns };
+        let marker = Marker { target, node: self.node.clone(), finished_ns, has_documents: true };
         // The directory also has the switch, so the marker can wait for the next start.
         if let Err(error) = left_marker::write(&self.local, &marker).await {
             tracing::warn!(error = %format!("{error:#}"), "cannot mark the earlier local storage as moved");
@@ -163,17 +166,23 @@ impl OlderBlocks {
 
     /// Returns what the restore has left out.
     async fn try_restore(&self, state: &State) -> Result<Vec<String>> {
-        left_marker::begin_copy(&self.local, &self.bucket, &self.node, &state.ranges()).await?;
-        let options = Options { is_offline: true, ..Options::default() };
-        let report = merge_state(state, &self.bucket, &options, false, &mut |_| {}).await?;
-        for change in report.kept() {
-            tracing::info!("the object store keeps its own version of {change}");
+        let marker = left_marker::begin_copy(&self.local, &self.bucket, &self.node, &state.ranges()).await?;
+        let mut omissions = Vec::new();
+        if !marker.has_documents {
+            let report = directory::add_documents(state, &self.bucket).await?;
+            for change in report.kept() {
+                tracing::info!("the object store keeps its own version of {change}");
+            }
+            omissions = report.omissions;
+            left_marker::write(&self.local, &Marker { has_documents: omissions.is_empty(), ..marker })
+                .await?;
         }
+        omissions.extend(directory::add_blocks(state, &self.bucket).await?);
         // Queries must be able to find a copied block before the warning about it ends.
         for store in &self.stores {
             store.refresh().await?;
         }
-        Ok(report.omissions)
+        Ok(omissions)
     }
 
     /// Whether all blocks have arrived, or the operator has given up the others by deleting the folder.

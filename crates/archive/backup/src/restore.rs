@@ -5,6 +5,7 @@
 //! ```
 
 mod deletes;
+pub(crate) mod directory;
 mod documents;
 mod erased;
 mod forms;
@@ -43,8 +44,6 @@ pub struct Options {
     pub overwrite: bool,
     /// Whether nothing is written.
     pub dry_run: bool,
-    /// Whether the caller knows that no server runs on the storage, so that the restore need not wait for any.
-    pub is_offline: bool,
     /// Whether the storage takes the place of the backup's installation, so that its servers alert and continue the backups.
     pub replaces: bool,
     /// The configuration of the storage's server on this host, whose token file is restored.
@@ -76,20 +75,8 @@ pub async fn restore(
     options: &Options,
     on_progress: &mut (dyn FnMut(Progress) + Send),
 ) -> Result<Report> {
+    let may_have_servers = !storage.folders().await?.is_empty();
     let is_copy = makes_copy(state, storage, options.tenant.is_none()).await?;
-    merge_state(state, storage, options, is_copy, on_progress).await
-}
-
-/// Like [`restore`]. With `is_copy`, it marks the storage as a copy of another installation.
-pub(crate) async fn merge_state(
-    state: &State,
-    storage: &Bucket,
-    options: &Options,
-    is_copy: bool,
-    on_progress: &mut (dyn FnMut(Progress) + Send),
-) -> Result<Report> {
-    let is_empty = storage.folders().await?.is_empty();
-    let may_have_servers = !options.is_offline && !is_empty;
     let adds_people = (is_copy || options.replaces) && never_had_people(state, storage).await?;
     // The token file comes first, because the storage of an interrupted restore does not count as new.
     let tokens = match &options.config {
@@ -167,7 +154,7 @@ async fn never_had_people(state: &State, storage: &Bucket) -> Result<bool> {
 /// Checks the format version of the backup, and sets the version of a storage that has none yet.
 async fn prepare_format(state: &State, storage: &Bucket, dry_run: bool) -> Result<()> {
     let scratch = Bucket::memory();
-    copy_version(storage, &scratch, false).await?;
+    copy_version(storage, &scratch).await?;
     // Only a storage without a format version is written to, so a dry run can use an empty bucket in its place.
     let target = if dry_run && scratch.list("").await?.is_empty() { &scratch } else { storage };
     Ok(prepare_restore(state.documents(), target, env!("CARGO_PKG_VERSION")).await?)

@@ -71,15 +71,7 @@ pub async fn restore(arguments: RestoreOptions) -> Result<()> {
     let dry_run = arguments.dry_run;
     let replaces =
         arguments.replace || !dry_run && ask_if_replacement(&state, &storage, tenant.is_none()).await?;
-    let options = Options {
-        tenant,
-        overwrite,
-        dry_run,
-        is_offline: false,
-        replaces,
-        config: Some(config.clone()),
-        limits,
-    };
+    let options = Options { tenant, overwrite, dry_run, replaces, config: Some(config.clone()), limits };
     let report = backup::restore::restore(&state, &storage, &options, &mut show_progress()).await;
     // A restore that fails may have written files, too.
     let handed_over = handovers.iter().try_for_each(Handover::apply);

@@ -59,6 +59,53 @@ async fn a_directory_is_added_once_to_a_bucket_with_data() {
     refuse_moved(&bucket).await.unwrap();
 }
 
+#[tokio::test]
+async fn documents_arrive_before_the_blocks_and_only_once() {
+    let folder = tempfile::tempdir().unwrap();
+    let bucket = Bucket::memory();
+    let local = store::folder_bucket(folder.path()).unwrap();
+    let documents = |bucket: &Bucket| Documents::open(bucket, StateKind::People);
+    let write = async |bucket: &Bucket, names: &[&str]| {
+        let entries = Vec::from_iter(names.iter().map(|name| serde_json::json!({"name": name})));
+        let content = serde_json::json!({"version": 1, "entries": entries}).to_string().into_bytes();
+        documents(bucket).update("people", |_| Ok(Edit::Replace(content.clone(), ()))).await.unwrap();
+    };
+    let has_editor = async || {
+        let people = documents(&bucket).read("people").await.unwrap().unwrap();
+        String::from_utf8_lossy(&people.content).contains("editor")
+    };
+    write(&local, &["admin", "editor"]).await;
+    write(&bucket, &["admin"]).await;
+    add(&local, Signal::Line, DAY_NS).await;
+    let state = State::of_directory(folder.path()).await.unwrap();
+    let older = OlderBlocks {
+        folder: folder.path().to_owned(),
+        node: "a".to_owned(),
+        local: local.clone(),
+        bucket: bucket.clone(),
+        stores: Vec::new(),
+        missing: RwLock::default(),
+    };
+    bucket.set_connection(bucket::Connection::RefusesFolder("catalogue"));
+    tokio::time::pause();
+    older.try_restore(&state).await.unwrap_err();
+    bucket.set_connection(bucket::Connection::Works);
+    assert!(has_editor().await, "the team joins a first administrator");
+    assert!(left_marker::begin_copy(&local, &bucket, "a", &Ranges::new()).await.unwrap().has_documents);
+}
+
+#[tokio::test]
+async fn a_directory_that_has_switched_is_not_restored_without_its_marker() {
+    let folder = tempfile::tempdir().unwrap();
+    let bucket = Bucket::memory();
+    let local = store::folder_bucket(folder.path()).unwrap();
+    add(&local, Signal::Line, DAY_NS).await;
+    let step = r#"{"step":"switch","claim":"1","to":"memory"}"#;
+    local.put("cluster/move/steps/0000000002", step.into()).await.unwrap();
+    start_after(folder.path(), &bucket, "a").await;
+    assert!(times(&bucket, Signal::Line).await.is_empty());
+}
+
 #[test]
 fn only_reads_of_the_missing_times_warn() {
     let older = OlderBlocks {
@@ -100,7 +147,12 @@ async fn a_finished_copy_is_not_repeated_for_another_address() {
         let bucket = Bucket::memory();
         let local = store::folder_bucket(folder.path()).unwrap();
         add(&local, Signal::Line, DAY_NS).await;
-        let marker = Marker { target: "an earlier endpoint".to_owned(), node: "a".to_owned(), finished_ns };
+        let marker = Marker {
+            target: "an earlier endpoint".to_owned(),
+            node: "a".to_owned(),
+            finished_ns,
+            has_documents: false,
+        };
         left_marker::write(&local, &marker).await.unwrap();
         start_after(folder.path(), &bucket, "a").await;
         assert_eq!(times(&bucket, Signal::Line).await.len(), copied);

@@ -44,6 +44,11 @@ impl RequestRestore {
         Ok(Self { of_state, newest, storage: open(storage), recorded_ns, dry_run, reopened, erasures })
     }
 
+    /// The tenants that have requests in the state.
+    pub fn tenants(&self) -> Vec<Tenant> {
+        self.of_state.tenants()
+    }
+
     /// Restores the requests of the tenants that get blocks or documents. Returns whether any has changed.
     pub async fn restore(&mut self, with_blocks: &[Tenant], with_documents: &[Tenant]) -> Result<bool> {
         self.storage.refresh().await?;

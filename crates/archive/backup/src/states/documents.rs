@@ -51,7 +51,7 @@ pub async fn objects(bucket: &Bucket) -> Result<Vec<String>> {
 /// Syncs the documents of `tenant`, or of all tenants, from `storage` to the bucket `state`. Returns the number of documents that changed.
 pub async fn update(storage: &Bucket, state: &Bucket, tenant: Option<&Tenant>) -> Result<u64> {
     let copied = document_copies::backup(storage, state, tenant).await?;
-    copy_version(storage, state, false).await?;
+    copy_version(storage, state).await?;
     let mut outdated = Vec::new();
     for (folder, kind) in kinds() {
         // `live` holds the documents that the storage still has; the others are removed from the backup. It

@@ -139,7 +139,7 @@ async fn add_state(
     let installation = stored_id(storage).await?;
     let (flushed_ns, lost_disks) = judge_disks(storage, options.flushed_ns, installation.is_some()).await?;
     let draft = Draft::begin(destination, before.as_ref().map(|(id, _)| *id)).await?;
-    copy_version(storage, &draft.documents, false).await?;
+    copy_version(storage, &draft.documents).await?;
     let CopiedData { live, listed_ns, documents } =
         copy(storage, &destination.blocks()?, &draft.documents, tenant, on_progress).await?;
     let blocks = live.stats;
@@ -267,7 +267,7 @@ async fn copy(
         }
     }
     // The version may have risen during the copy.
-    copy_version(storage, documents, false).await?;
+    copy_version(storage, documents).await?;
     Ok(copied)
 }
 

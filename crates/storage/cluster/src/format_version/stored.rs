@@ -88,25 +88,16 @@ pub async fn release_of(bucket: &Bucket, version: u32) -> Option<String> {
     checked_json::decode(MAGIC, &name, &bytes).ok().map(|object: VersionObject| object.release)
 }
 
-/// Copies the format version of `from` to `to`, which receives its blocks and documents. A backup accepts any
-/// version. A live storage (`is_storage`) with a lower version is not raised, because its servers may be
-/// older; the call fails instead.
+/// Copies the format version of `from` to `to`, which receives its blocks and documents. It raises a lower version, so
+/// no server may run on `to`.
 ///
 /// # Errors
-/// [`ErrorKind::Conflict`] if this release or the storage cannot take the formats of `from`; errors of both buckets.
-pub fn copy_version<'a>(from: &'a Bucket, to: &'a Bucket, is_storage: bool) -> BoxFuture<'a, Result<()>> {
+/// [`ErrorKind::Conflict`] if this release cannot take the formats of either bucket; errors of both buckets.
+pub fn copy_version<'a>(from: &'a Bucket, to: &'a Bucket) -> BoxFuture<'a, Result<()>> {
     Box::pin(async move {
         let source = read_supported(from).await?;
         let target = read_supported(to).await?;
         let Some(version) = source.filter(|version| Some(*version) > target) else { return Ok(()) };
-        if is_storage && let Some(target) = target {
-            let text = format!(
-                "{} has format version {version}, but {} has version {target}; upgrade all its nodes, and run `trefoil cluster raise-format`",
-                from.address(),
-                to.address()
-            );
-            return Err(Error::new(ErrorKind::Conflict, text));
-        }
         let name = object_name(version);
         to.create(&name, from.get(&name).await?).await.map(drop)
     })

@@ -236,20 +236,18 @@ async fn bucket_with(version: Option<u32>) -> Bucket {
 #[tokio::test]
 async fn copies_take_the_version_along() {
     let rows = [
-        // The versions of source and target, whether the target is a storage, and its version afterwards.
-        (None, None, true, Ok(None)),
-        (Some(1), None, false, Ok(Some(1))),
-        (Some(2), Some(1), false, Ok(Some(2))),
-        (Some(2), None, true, Ok(Some(2))),
-        (Some(1), Some(2), true, Ok(Some(2))),
-        (Some(2), Some(1), true, Err("raise-format")),
-        (Some(900), None, false, Err("use a newer release")),
-        (Some(2), Some(900), true, Err("use a newer release")),
+        // The versions of source and target, and that of the target afterwards.
+        (None, None, Ok(None)),
+        (Some(1), None, Ok(Some(1))),
+        (Some(2), Some(1), Ok(Some(2))),
+        (Some(1), Some(2), Ok(Some(2))),
+        (Some(900), None, Err("use a newer release")),
+        (Some(2), Some(900), Err("use a newer release")),
     ];
-    for (source, target, is_storage, expected) in rows {
+    for (source, target, expected) in rows {
         let from = bucket_with(source).await;
         let to = bucket_with(target).await;
-        let copied = copy_version(&from, &to, is_storage).await;
+        let copied = copy_version(&from, &to).await;
         match expected {
             Ok(version) => {
                 assert_eq!(copied.and(stored::read(&to).await).unwrap(), version, "{source:?} {target:?}");
