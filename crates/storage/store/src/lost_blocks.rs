@@ -7,6 +7,7 @@ use crate::block::BlockMeta;
 use crate::catalogue::{Change, State, unless_missing};
 use crate::engine::Engine;
 use base::{Error, Result};
+use bytes::Bytes;
 use futures_util::future::try_join_all;
 use hashbrown::HashSet;
 use model::time::rfc3339;
@@ -16,6 +17,9 @@ use std::sync::Arc;
 const ATTEMPTS: usize = 3;
 /// Number of parallel requests about blocks.
 const REQUESTS_IN_FLIGHT: usize = 32;
+
+/// Ending of the empty object beside a block that was given up. It keeps the block from being deleted as an orphan if it reappears.
+pub(crate) const GIVEN_UP_SUFFIX: &str = ".given-up";
 
 impl Engine {
     /// Whether the bucket has no object of the block.
@@ -27,7 +31,7 @@ impl Engine {
     }
 
     /// Returns the blocks in `metas` whose objects are missing, with one request per block. A listing is no
-    /// proof of a loss, and an object that is given up by mistake would be deleted as an orphan.
+    /// proof of a loss.
     async fn lost_among(&self, metas: &[Arc<BlockMeta>]) -> Result<Vec<Arc<BlockMeta>>> {
         let mut lost = Vec::new();
         for group in metas.chunks(REQUESTS_IN_FLIGHT) {
@@ -38,6 +42,18 @@ impl Engine {
             );
         }
         Ok(lost)
+    }
+
+    /// Stores the marks of `lost`. A full bucket must not prevent a confirmation, so a failure is only logged.
+    async fn mark_given_up(&self, lost: &[Arc<BlockMeta>]) {
+        let names = Vec::from_iter(lost.iter().map(|meta| format!("{}{GIVEN_UP_SUFFIX}", meta.name)));
+        for group in names.chunks(REQUESTS_IN_FLIGHT) {
+            let requests: Vec<_> = group.iter().map(|name| self.bucket.create(name, Bytes::new())).collect();
+            if let Err(error) = try_join_all(requests).await {
+                tracing::warn!(%error, "cannot mark the lost blocks, so they are deleted if they reappear");
+                return;
+            }
+        }
     }
 
     /// Removes the lost blocks from the catalogue, and returns their number.
@@ -54,6 +70,7 @@ impl Engine {
             let unlisted: Vec<Arc<BlockMeta>> =
                 state.all_blocks().filter(|meta| !present.contains(meta.name.as_str())).cloned().collect();
             let lost = self.lost_among(&unlisted).await?;
+            self.mark_given_up(&lost).await;
             let change = Change::giving_up(&lost, self.clock.confirmed_ns());
             let are_listed = |state: &State| lost.iter().all(|meta| state.has(&meta.tenant, &meta.name));
             if lost.is_empty() || self.catalogue.commit_when(&change, are_listed).await? {

@@ -8,8 +8,10 @@
 
 use crate::catalogue::{Change, State, Tombstone};
 use crate::engine::Engine;
+use crate::lost_blocks::GIVEN_UP_SUFFIX;
 use base::unit::DAY_NS;
 use base::{ErrorKind, Result};
+use hashbrown::HashSet;
 use model::{BoxFuture, Tenant};
 use std::time::Duration;
 
@@ -32,9 +34,18 @@ impl Engine {
             let mut removed = Vec::new();
             let objects = self.bucket.list("").await?;
             self.lost_blocks.note_listing(&state, &objects);
+            let marked = objects.iter().filter_map(|object| object.name.strip_suffix(GIVEN_UP_SUFFIX));
+            let given_up: HashSet<String> = marked.map(str::to_owned).collect();
             for object in objects {
                 let Some(tenant) = self.tenant_of(&object.name) else { continue };
                 if state.has(&tenant, &object.name) || state.has_tombstone(&object.name) {
+                    continue;
+                }
+                if given_up.contains(&object.name) {
+                    tracing::warn!(
+                        block = object.name,
+                        "a block that was given up has reappeared; it is kept, but not read"
+                    );
                     continue;
                 }
                 let written_ns = match self.bucket.modified_ns(&object.name).await {

@@ -134,6 +134,8 @@ async fn a_lost_block_holds_up_no_merge_and_can_be_given_up() {
     assert_eq!(query(&store).await, (4, vec![]));
     assert!(!store.engine.catalogue.state().has_tombstone(&lost));
     assert_eq!(store.give_up_lost_blocks().await.unwrap(), 0);
+    setup.bucket.put(&lost, Bytes::from_static(b"reappeared")).await.unwrap();
+    assert_eq!(store.engine.mark_orphans(i64::MAX).await.unwrap(), 0, "an object that reappears is kept");
 }
 
 /// Numbers of the missing and of the damaged blocks in the status.
