@@ -108,6 +108,10 @@ impl InstallationRecord {
                 // The bucket has lost the record if it has no revision, or only an older one of the same
                 // installation than this process knows. The known revision is then written again.
                 let is_lost = match &stored.newest {
+                    // A restore writes a revision without an id.
+                    Some(newest) if newest.description.id.is_empty() && !known.description.id.is_empty() => {
+                        true
+                    }
                     Some(newest) => {
                         newest.number < known.number && newest.description.id == known.description.id
                     }
@@ -116,8 +120,10 @@ impl InstallationRecord {
                 let base = stored.newest.filter(|_| !is_lost).unwrap_or_else(|| Revision::clone(&known));
                 let mut description = base.description.clone();
                 if let Some(id) = id.as_ref().filter(|id| **id != description.id) {
+                    let restored = description.stored_retention.take().filter(|_| description.id.is_empty());
                     description = Description::default();
                     description.id.clone_from(id);
+                    description.stored_retention = restored;
                 }
                 edit(&mut description);
                 if description == base.description && !is_lost {

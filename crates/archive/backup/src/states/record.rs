@@ -24,6 +24,9 @@ pub struct Record {
     pub flushed_ns: Option<i64>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub host_files: Option<HostFiles>,
+    /// The retention that the installation has stored, as in its record.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub stored_retention: Option<serde_json::Value>,
     /// The tenant that the run was limited to, if any.
     pub tenant: Option<Tenant>,
     /// Whether the state was made from content that a run found in the folder, rather than copied from the storage.
@@ -105,7 +108,7 @@ impl Record {
         self.earlier.get(tenant).copied().unwrap_or((!self.is_found).then_some(self.created_ns))
     }
 
-    /// Whether both records have the same blocks, installation and host files. Blocks that were found in the
+    /// Whether both records have the same blocks, installation, host files and retention. Blocks that were found in the
     /// folder differ from the same blocks copied from the storage.
     pub fn has_content_of(&self, other: &Self) -> bool {
         let has_origin = |meta: &BlockMeta| {
@@ -113,6 +116,7 @@ impl Record {
         };
         (self.is_found, &self.blocks, &self.lost) == (other.is_found, &other.blocks, &other.lost)
             && (&self.installation, &self.host_files) == (&other.installation, &other.host_files)
+            && self.stored_retention == other.stored_retention
             && self.blocks.iter().all(has_origin)
     }
 }

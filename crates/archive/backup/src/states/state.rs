@@ -8,6 +8,7 @@ use crate::left_marker;
 use anyhow::{Context as _, Result, bail};
 use bucket::Bucket;
 use cluster::identity::stored_id;
+use cluster::installation::{Description, InstallationRecord};
 use deletion::deletes::condition::RowDeletion;
 use deletion::deletes::{DeleteRequests, fully_erased, is_alert_log};
 use deletion::sampling::{SAMPLED_ENTRY, WINDOW_NS};
@@ -268,6 +269,21 @@ impl State {
     pub(crate) fn rows_until_ns(&self) -> Option<i64> {
         let newest_ns = || self.record.blocks.iter().map(|meta| meta.received_max_ns).max();
         self.record.complete_until_ns(self.tenant.as_ref()).or_else(newest_ns)
+    }
+
+    /// Gives the stored retention of this state to a `storage` that is not in use, unless only one tenant is restored. In any other
+    /// storage, it could delete data that it was not meant for.
+    pub(crate) async fn restore_retention(&self, storage: &Bucket) -> Result<()> {
+        let retention = &self.record.stored_retention;
+        if retention.is_none() || self.tenant.is_some() {
+            return Ok(());
+        }
+        let has_blocks = storage.folders().await?.iter().any(|folder| folder == "catalogue");
+        if !has_blocks && stored_id(storage).await?.is_none() {
+            let edit = |description: &mut Description| description.stored_retention.clone_from(retention);
+            InstallationRecord::open(storage).await.change(&edit).await?;
+        }
+        Ok(())
     }
 
     /// A bucket with the documents and the format version of this state.

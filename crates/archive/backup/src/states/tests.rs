@@ -274,6 +274,23 @@ async fn an_incomplete_state_is_restored_only_on_request() {
 }
 
 #[tokio::test]
+async fn the_stored_retention_is_restored_only_to_an_unused_storage() {
+    use cluster::installation::{Description, InstallationRecord};
+    let setup = Setup::new();
+    add(&setup.storage, "acme", 1, &[]).await;
+    let edit = |description: &mut Description| description.stored_retention = Some("30d".into());
+    InstallationRecord::open(&setup.storage).await.change(&edit).await.unwrap();
+    setup.back_up(None).await;
+    let used = Bucket::memory();
+    add(&used, "acme", 2, &[]).await;
+    for (target, has_retention) in [(Bucket::memory(), true), (used, false)] {
+        setup.open(None).await.restore_retention(&target).await.unwrap();
+        let revision = InstallationRecord::open(&target).await.refresh().await.unwrap();
+        assert_eq!(revision.description.stored_retention.is_some(), has_retention);
+    }
+}
+
+#[tokio::test]
 async fn an_empty_storage_does_not_become_the_newest_state() {
     let setup = Setup::new();
     add(&setup.storage, "acme", 1, &[]).await;

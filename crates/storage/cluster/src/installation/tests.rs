@@ -104,3 +104,15 @@ async fn nothing_is_written_without_the_id_and_another_id_begins_anew() {
         assert_eq!(add(&record, "b").await.ok().as_deref().map(names), expected);
     }
 }
+
+#[tokio::test]
+async fn a_restored_retention_passes_to_the_first_id_only() {
+    let bucket = Bucket::memory();
+    let restore = |description: &mut Description| description.stored_retention = Some("30d".into());
+    InstallationRecord::open(&bucket).await.change(&restore).await.unwrap();
+    for (id, has_retention) in [("00ff", true), ("1234", false)] {
+        let record = InstallationRecord::open(&bucket).await;
+        record.require_id(Arc::new(move || Some(id.to_owned())));
+        assert_eq!(record.refresh().await.unwrap().description.stored_retention.is_some(), has_retention);
+    }
+}
