@@ -86,7 +86,7 @@ async fn start_all(options: ServerOptions) -> Result<RunningServer> {
         unless_refused(&bucket, Box::pin(ClusterNode::open(&config, &bucket, &registry, release))).await?;
     node.take_part_in(bucket_move);
     let retention =
-        StoredRetention::start(&node, &limits, &bucket, installation.product(), registry.warnings());
+        StoredRetention::start(&node, &limits, &bucket, installation.product(), registry.warnings()).await;
     let pins = Arc::new(pins::PinStore::new(Documents::open(&bucket, StateKind::Pins)));
     let shared = SharedResources::new(
         config.clone(),

@@ -15,6 +15,7 @@ pub use stored_setting::{Setting, places};
 use arc_swap::{ArcSwap, ArcSwapOption};
 use base::{Warning, Warnings};
 use cluster::expected::{ExpectedMembers, PeerRetention};
+use cluster::installation::Standing;
 use cluster::member::{Member, Role};
 use differences::{Group, describe};
 use limits::TenantLimits;
@@ -78,9 +79,27 @@ impl AgreedRetention {
         self.is_compactor
     }
 
-    /// Whether all other compactors are known to have `settings`.
+    /// Whether there is a compactor, and all other compactors are known to have `settings`.
     pub fn all_have(&self, settings: &RetentionSettings) -> bool {
-        self.state.load().others.iter().all(|other| **other == *settings)
+        let state = self.state.load();
+        let has_compactor = self.is_compactor || !state.others.is_empty();
+        has_compactor && state.others.iter().all(|other| **other == *settings)
+    }
+
+    /// Whether this node may store its `own` settings in place of those `in_bucket`, once all compactors have them.
+    pub fn may_replace(
+        &self,
+        in_bucket: &RetentionSettings,
+        own: &RetentionSettings,
+        standing: Standing,
+    ) -> bool {
+        match standing {
+            // It vouches for compactors without volumes. Unknown settings look like the default, so that proves nothing.
+            Standing::Owner => self.is_compactor || *own != RetentionSettings::default(),
+            // Otherwise another guest could still delete the data that this one keeps.
+            Standing::Guest => self.is_compactor && own.holds_back(in_bucket) && !in_bucket.holds_back(own),
+            Standing::Undecided => false,
+        }
     }
 
     /// From now on, this node deletes nothing that `ceiling` keeps.

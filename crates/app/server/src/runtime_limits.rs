@@ -226,8 +226,9 @@ impl RuntimeLimits {
     }
 
     fn publish(&self, snapshot: Snapshot) {
-        self.retention.send_replace(snapshot.retention.clone());
+        let retention = snapshot.retention.clone();
         self.current.store(Arc::new(snapshot));
+        self.retention.send_replace(retention);
     }
 
     /// Starts a task that checks the runtime file every `interval`, and reloads it if it has changed.

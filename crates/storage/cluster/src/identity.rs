@@ -176,12 +176,12 @@ impl Identity {
             let facts = self.gather(bucket, object.as_ref()).await?;
             let decision = decide(&facts);
             match decision {
-                Start::Join(_) => self.id = facts.stored_id,
+                Start::Join(_) | Start::First => self.id = facts.stored_id,
                 Start::FollowRestore(_) => self.id = facts.home_id,
                 // A member may still report the id, so this refusal waits until something is to be written.
                 Start::Refuse(Refusal::Elsewhere) => {}
                 Start::Refuse(refusal) => return Err(self.refuse(refusal, object.as_ref())),
-                Start::PutBack(_) | Start::First | Start::Adopt => {}
+                Start::PutBack(_) | Start::Adopt => {}
             }
             self.is_stored = object.is_some();
             self.decision = Some(decision);

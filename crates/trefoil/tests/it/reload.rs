@@ -419,6 +419,30 @@ async fn a_stored_retention_outlasts_a_restart_and_yields_to_the_file() {
 }
 
 #[tokio::test]
+async fn the_default_limit_does_not_return_after_a_file_has_named_a_retention() {
+    let mut server = Server::unconfigured();
+    configure(&server, &[]);
+    server.start().await;
+    report_with_total(&server).await;
+    server.terminate().await;
+    configure(&server, &[("retention", json!("90d"))]);
+    server.start().await;
+    let revisions = server.data().join("bucket/cluster/installation");
+    wait_for("a record without the limit", async || {
+        let paths = std::fs::read_dir(&revisions).unwrap().flatten().map(|entry| entry.path());
+        let newest =
+            paths.filter(|path| path.file_name().is_some_and(|name| name.len() == 20)).max().unwrap();
+        std::fs::read_to_string(newest).is_ok_and(|text| !text.contains(r#""total":"#))
+    })
+    .await;
+    server.terminate().await;
+    configure(&server, &[]);
+    server.start().await;
+    let report = json(request(&server, Method::GET, "/trefoil/api/v1/retention")).await;
+    assert!(report["total_bytes"] == 0 && report["is_set_by_file"] == false, "{report}");
+}
+
+#[tokio::test]
 async fn a_preview_of_retention_has_the_old_rows_that_were_just_imported() {
     let mut server = Server::unconfigured();
     configure(&server, &[("trefoil.audit_tenant", json!(""))]);

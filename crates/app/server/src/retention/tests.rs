@@ -214,6 +214,29 @@ fn the_retention_of_the_bucket_limits_a_node_only_where_it_keeps_more() {
 }
 
 #[test]
+fn a_guest_only_lengthens_the_retention_of_the_bucket_and_an_ingester_vouches_for_compactors() {
+    use Standing::{Guest, Owner, Undecided};
+    let in_bucket = Node::keeping(30).settings();
+    for (role, standing, own_days, peer_days, is_stored) in [
+        (Role::Compactor, Owner, 3, None, true),
+        (Role::Compactor, Guest, 3, None, false),
+        (Role::Compactor, Guest, 90, None, true),
+        (Role::Compactor, Guest, 0, None, true),
+        (Role::Compactor, Undecided, 90, None, false),
+        (Role::Ingester, Owner, 3, Some(3), true),
+        (Role::Ingester, Owner, 3, Some(30), false),
+        (Role::Ingester, Owner, 3, None, false),
+        (Role::Ingester, Guest, 3, Some(3), false),
+    ] {
+        let own = Arc::new(Node::keeping(own_days).settings());
+        let agreed = AgreedRetention::new(&Member::new("a", "", vec![role]));
+        agreed.update(&own, &Vec::from_iter(peer_days.map(|days| Node::keeping(days).as_peer("b"))));
+        let stores = agreed.may_replace(&in_bucket, &own, standing) && agreed.all_have(&own);
+        assert_eq!(stores, is_stored, "{role:?} {standing:?} {own_days} {peer_days:?}");
+    }
+}
+
+#[test]
 fn a_first_start_limits_the_size_on_a_disk_unless_the_file_states_a_period() {
     let space = |free_bytes| Some(base::disk::DiskSpace { free_bytes, total_bytes: 1 << 40 });
     let mut config = Config::default();

@@ -15,8 +15,9 @@ impl Identity {
             Some(id) if object.is_none() => is_restored_from(bucket, id).await?,
             _ => false,
         };
-        let is_owned = object.is_some_and(|object| self.disk.owns(&object.id));
-        let content = if is_owned || self.is_complete { Content::Blocks } else { content_of(bucket).await? };
+        let is_restart = !self.disk.is_new && object.is_some_and(|object| self.disk.owns(&object.id));
+        let content =
+            if is_restart || self.is_complete { Content::Blocks } else { content_of(bucket).await? };
         let home_here = self.home.as_ref().filter(|home| home.id_at(&self.place).is_some());
         let is_directory = bucket.local_directory().is_some();
         Ok(Facts {

@@ -128,7 +128,9 @@ async fn a_new_disk_is_a_guest_once_the_bucket_has_blocks() {
     };
     let first = start().await;
     assert_eq!(first.start(), Some(Start::First));
-    assert_eq!(start().await.start(), Some(Start::Join(Standing::Owner)));
+    let second = start().await;
+    assert_eq!(second.start(), Some(Start::First));
+    assert_eq!(second.confirmed_id(), first.confirmed_id());
     bucket.put("catalogue/1", "entry".into()).await.unwrap();
     assert_eq!(start().await.start(), Some(Start::Join(Standing::Guest)));
     assert_eq!(

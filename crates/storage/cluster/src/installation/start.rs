@@ -62,7 +62,8 @@ pub enum Start {
     FollowRestore(Standing),
     /// It puts back the id that the bucket has lost.
     PutBack(Standing),
-    /// It creates an id on a new disk and an unused bucket.
+    /// It begins an installation on a new disk and a bucket without blocks. It creates the id, unless another node or an
+    /// interrupted start has.
     First,
     /// It creates an id for data that has none.
     Adopt,
@@ -110,6 +111,7 @@ impl Start {
 pub(crate) fn decide(facts: &Facts) -> Start {
     let has_blocks = facts.content == Content::Blocks;
     let is_empty = facts.content == Content::Empty;
+    let is_unused = facts.disk.is_new && !has_blocks;
     let standing =
         |id: &str| if has_blocks && !facts.disk.owns(id) { Standing::Guest } else { Standing::Owner };
     match (&facts.stored_id, &facts.home_id, &facts.known_id) {
@@ -119,6 +121,7 @@ pub(crate) fn decide(facts: &Facts) -> Start {
         (Some(stored), _, Some(known)) if facts.is_node && known != stored => {
             Start::Refuse(Refusal::OtherThanMembers)
         }
+        (Some(_), _, _) if is_unused => Start::First,
         (Some(stored), _, _) => Start::Join(standing(stored)),
         // 5 to 7: it has none, and the disk belongs to a cluster.
         (None, Some(home), _) if facts.is_restored_home => Start::FollowRestore(standing(home)),
@@ -126,7 +129,7 @@ pub(crate) fn decide(facts: &Facts) -> Start {
         (None, Some(home), known) if known.as_ref() != Some(home) => Start::Refuse(Refusal::Elsewhere),
         // 8 to 10: nothing speaks against giving it one.
         (None, _, Some(known)) => Start::PutBack(standing(known)),
-        (None, _, None) if facts.disk.is_new && !has_blocks => Start::First,
+        (None, _, None) if is_unused => Start::First,
         (None, _, None) => Start::Adopt,
     }
 }
