@@ -292,6 +292,8 @@ impl Client {
     /// start.
     pub async fn run(&self, mut stop: watch::Receiver<bool>) {
         let reader = self.outbox.reader(&self.name);
+        // A server counts as working until it fails, because an outbox that is full already gives it nothing to accept.
+        self.note_attempt(true);
         tokio::select! {
             () = self.send_all(reader) => {}
             () = self.report() => {}

@@ -62,6 +62,13 @@ const SHORT_RECORD_WAIT: Duration = Duration::from_millis(5);
 const RETRY_PAUSE: Duration = Duration::from_secs(1);
 /// A full outbox drops data until it has shrunk to this share of its maximum size.
 const SHED_SHARE: f64 = 0.9;
+/// Bytes by which the outbox may exceed its size while sources stop.
+const OVERDRAFT_BYTES: u64 = 64 << 20;
+/// Sources count as waiting for this long after the outbox last had no room.
+const WAIT_REPORT_TIME: Duration = Duration::from_secs(30);
+
+/// The warning in the log, the status and the report to servers.
+const SOURCES_WAIT: &str = "the disk buffer is full, so sources wait; scrapes and UDP have a gap meanwhile";
 
 /// Whether `folder` is the outbox of any agent. A new outbox has no `delivered.json` yet, only the file that
 /// reserves space for it.
@@ -71,6 +78,32 @@ pub fn is_disk_buffer(folder: &Path) -> bool {
         && (delivered.exists() || delivered.with_extension("reserve").exists())
 }
 
+/// The behaviour of a full outbox.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum WhenFull {
+    /// Sources wait, unless a failing server blocks a working one.
+    Auto,
+    Wait,
+    Drop,
+}
+
+impl WhenFull {
+    /// Parses the value of `disk_buffer.when_full`.
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Invalid`] for an unknown value.
+    pub fn parse(text: &str) -> Result<Self> {
+        match text {
+            "auto" => Ok(Self::Auto),
+            "wait" => Ok(Self::Wait),
+            "drop" => Ok(Self::Drop),
+            _ => {
+                Err(Error::invalid(format!("disk_buffer.when_full must be auto, wait or drop, not {text:?}")))
+            }
+        }
+    }
+}
+
 /// Settings of an outbox.
 #[derive(Clone, Debug)]
 pub struct OutboxOptions {
@@ -78,8 +111,8 @@ pub struct OutboxOptions {
     pub directory: PathBuf,
     /// Maximum size on the disk.
     pub bytes_max: u64,
-    /// Drop lines when it is full. Otherwise sources wait, unless a failing server blocks a working one.
-    pub drops_when_full: bool,
+    /// Whether sources wait at that size, or data is dropped.
+    pub when_full: WhenFull,
     /// Registry for metrics.
     pub registry: Registry,
     /// Clock.
@@ -204,6 +237,9 @@ struct State {
     /// Names of the configured clients.
     clients: Vec<String>,
     outages: Outages,
+    has_overdraft: bool,
+    /// The last time that a record had to wait for room.
+    waited_at: Option<Instant>,
 }
 
 impl Outbox {
@@ -302,6 +338,18 @@ impl Outbox {
         (lines + requests > 0).then(|| {
             format!("the disk buffer was full; {lines} lines and {requests} requests were dropped since the agent started")
         })
+    }
+
+    /// Says that sources have recently had to wait for room; `None` if they have not.
+    pub fn warning(&self) -> Option<String> {
+        let has_waited = self.state.lock().waited_at.is_some_and(|at| at.elapsed() < WAIT_REPORT_TIME);
+        has_waited.then(|| SOURCES_WAIT.to_owned())
+    }
+
+    /// Lets a full outbox grow a little further, or ends that. A source stops only when its last data is stored, so a reload
+    /// would otherwise last as long as the outage of the server.
+    pub fn set_overdraft(&self, has_overdraft: bool) {
+        self.state.lock().has_overdraft = has_overdraft;
     }
 
     /// Updates the size gauge, which can change without a new record.
@@ -478,11 +526,21 @@ impl Outbox {
         }
     }
 
-    fn may_drop(&self) -> bool {
+    /// Whether a full outbox drops data at the time `now`.
+    pub fn may_drop(&self, now: Instant) -> bool {
+        if self.options.when_full != WhenFull::Auto {
+            return self.options.when_full == WhenFull::Drop;
+        }
         let fills_outbox = |client: &str| self.waiting_bytes(client) > self.options.bytes_max / 2;
         let state = self.state.lock();
-        self.options.drops_when_full
-            || state.outages.block_working_server(&state.clients, fills_outbox, Instant::now())
+        state.outages.block_working_server(&state.clients, fills_outbox, now)
+    }
+
+    fn note_waiting(&self) {
+        if self.warning().is_none() {
+            tracing::warn!("{SOURCES_WAIT}");
+        }
+        self.state.lock().waited_at = Some(Instant::now());
     }
 
     /// Returns when the outbox has room. If it is full, waits for servers to confirm records, or drops data if it may.
@@ -494,7 +552,12 @@ impl Outbox {
             if self.bytes() <= self.options.bytes_max {
                 return Ok(());
             }
-            if !self.may_drop() {
+            if !self.may_drop(Instant::now()) {
+                let has_overdraft = self.state.lock().has_overdraft;
+                if has_overdraft && self.bytes().saturating_sub(self.options.bytes_max) <= OVERDRAFT_BYTES {
+                    return Ok(());
+                }
+                self.note_waiting();
                 let _ = tokio::time::timeout(RETRY_PAUSE, confirmed.changed()).await;
                 continue;
             }

@@ -12,7 +12,7 @@ use crate::entry::Entry;
 use crate::graph::Graph;
 use crate::import;
 use crate::outbox::detail::{self, Detail};
-use crate::outbox::{Delivery, Intake, Outbox, OutboxOptions};
+use crate::outbox::{Delivery, Intake, Outbox, OutboxOptions, WhenFull};
 use crate::program::Configuration;
 use crate::route::{Destinations, server_name};
 use crate::sampling::Sampling;
@@ -133,15 +133,7 @@ impl Agent {
             let (outbox, intake) = Outbox::open(OutboxOptions {
                 directory: place.directory.clone(),
                 bytes_max: config.disk_buffer.max_size.0.max(1 << 20),
-                drops_when_full: match config.disk_buffer.when_full.as_str() {
-                    "drop" => true,
-                    "wait" => false,
-                    other => {
-                        return Err(Error::invalid(format!(
-                            "disk_buffer.when_full must be drop or wait, not {other:?}"
-                        )));
-                    }
-                },
+                when_full: WhenFull::parse(&config.disk_buffer.when_full)?,
                 registry: options.registry.clone(),
                 clock: options.clock.clone(),
             })?;
@@ -199,7 +191,9 @@ impl Agent {
     async fn try_apply(&self, config: Configuration) -> Result<()> {
         let mut state = self.state.lock().await;
         let reload = self.prepare(&state, config)?;
+        self.outbox.set_overdraft(true);
         self.commit(&mut state, reload).await;
+        self.outbox.set_overdraft(false);
         Ok(())
     }
 
@@ -341,6 +335,7 @@ impl Agent {
             unread_files: self.facts.sources.unread(),
             clients: self.clients.lock().iter().map(|client| client.lock().clone()).collect(),
             outbox_bytes: self.outbox.bytes(),
+            outbox_warning: self.outbox.warning(),
             scrapes: self.facts.sources.scrapers.list(),
             reload_error: self.facts.reload_error.lock().clone(),
         }
@@ -370,6 +365,7 @@ impl Agent {
         Box::pin(async move {
             self.is_stopping.store(true, Ordering::Relaxed);
             let mut state = self.state.lock().await;
+            self.outbox.set_overdraft(true);
             stop_task(state.membership.take()).await;
             if tokio::time::timeout(SOURCES_TIMEOUT, self.stop_sources(&mut state)).await.is_err() {
                 tracing::warn!(

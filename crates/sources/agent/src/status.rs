@@ -19,6 +19,8 @@ pub struct AgentStatus {
     pub clients: Vec<ClientStatus>,
     /// Size of the outbox on the disk.
     pub outbox_bytes: u64,
+    /// Present while sources wait for room in the outbox.
+    pub outbox_warning: Option<String>,
     /// Reason why the last reload had no effect.
     pub reload_error: Option<String>,
     /// Scrape jobs and their targets.

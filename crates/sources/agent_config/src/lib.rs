@@ -143,9 +143,10 @@ settings! {
         directory: String = String::new(),
         /// Maximum size of the disk buffer. `when_full` applies at this size.
         max_size: ByteSize = ByteSize(2 << 30),
-        /// `wait`, the default: stop reading, which loses nothing as long as the files stay. `drop`: remove the oldest lines of
-        /// the least important sources and levels, and count them.
-        when_full: String = "wait".to_owned(),
+        /// `wait`: stop reading, which loses nothing as long as the files stay. `drop`: remove the oldest lines of the least
+        /// important sources and levels, and count them. `auto`, the default, waits unless a server that has failed for ten
+        /// minutes holds up one that works.
+        when_full: String = "auto".to_owned(),
     }
 }
 

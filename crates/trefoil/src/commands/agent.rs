@@ -45,6 +45,9 @@ fn print_status(status: &AgentStatus, now_ns: i64) {
         }
     }
     println!("disk buffer: {} on the disk", bytes_text(status.outbox_bytes));
+    if let Some(warning) = &status.outbox_warning {
+        println!("  {}", colors.error(warning));
+    }
     if let Some(error) = &status.reload_error {
         println!("{}", colors.error(&format!("the last reload has failed: {error}")));
     }

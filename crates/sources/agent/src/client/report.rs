@@ -111,6 +111,7 @@ impl Client {
         let errors = reload
             .into_iter()
             .chain(self.outbox.losses())
+            .chain(self.outbox.warning())
             .chain(failed.map(|(name, error)| format!("{name}: {error}")));
         AgentReport {
             name: hostname(),

@@ -52,7 +52,7 @@ async fn start_with(
     let (outbox, intake) = Outbox::open(OutboxOptions {
         directory: directory.to_owned(),
         bytes_max: 1 << 30,
-        drops_when_full: true,
+        when_full: crate::outbox::WhenFull::Drop,
         registry: Registry::default(),
         clock: Clock::System,
     })

@@ -6,7 +6,7 @@ fn options(directory: &Path, bytes_max: u64) -> OutboxOptions {
     OutboxOptions {
         directory: directory.to_owned(),
         bytes_max,
-        drops_when_full: true,
+        when_full: WhenFull::Drop,
         registry: Registry::default(),
         clock: Clock::System,
     }

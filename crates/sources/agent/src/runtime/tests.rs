@@ -90,20 +90,41 @@ async fn positions_of_promtail_are_taken_over_and_kept_up_to_date() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_full_outbox_drops_nothing_and_lets_the_agent_end() {
     let dir = tempfile::tempdir().unwrap();
-    let log = dir.path().join("a.log");
+    let agent = full_agent(dir.path(), "auto").await;
+    assert_eq!(agent.outbox.losses(), None, "the file waits");
+    tokio::time::timeout(Duration::from_secs(60), agent.stop(Duration::ZERO)).await.unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_full_outbox_takes_a_new_server_and_yields_to_it_unless_told_to_wait() {
+    for when_full in ["auto", "wait"] {
+        let dir = tempfile::tempdir().unwrap();
+        let agent = full_agent(dir.path(), when_full).await;
+        let drops_later = || agent.outbox.may_drop(std::time::Instant::now() + Duration::from_hours(1));
+        assert!(!drops_later(), "the only server is down");
+        let clients =
+            json!([{"url": "http://127.0.0.1:9"}, {"name": "new", "url": "http://127.0.0.1:9/new"}]);
+        let reload = agent.apply(config(json!({"clients": clients})));
+        tokio::time::timeout(Duration::from_secs(60), reload).await.unwrap().unwrap();
+        wait(&agent, |_| drops_later() == (when_full == "auto")).await;
+        agent.stop(Duration::ZERO).await;
+    }
+}
+
+/// Starts an agent whose server is down, and returns when its file waits for room in the outbox.
+async fn full_agent(directory: &Path, when_full: &str) -> Arc<Agent> {
+    let log = directory.join("a.log");
     // Text that hardly shrinks, in more records than sources can have on their way.
     let line = || (0..1000).map(|_| format!("{:016x}", rand::random::<u64>())).collect::<String>() + "\n";
     std::fs::write(&log, (0..1500).map(|_| line()).collect::<String>()).unwrap();
     let config = config(json!({
         "clients": [{"url": "http://127.0.0.1:9"}],
-        "disk_buffer": {"max_size": "1MB"},
+        "disk_buffer": {"max_size": "1MB", "when_full": when_full},
         "scrape_configs": [{"static_configs": [{"labels": {"__path__": log}}]}],
     }));
-    let agent = Agent::start(config, options(dir.path())).await.unwrap();
-    wait(&agent, |status| status.outbox_bytes > 1 << 20).await;
-    tokio::time::sleep(Duration::from_millis(500)).await;
-    assert_eq!(agent.outbox.losses(), None, "the file waits");
-    tokio::time::timeout(Duration::from_secs(60), agent.stop(Duration::ZERO)).await.unwrap();
+    let agent = Agent::start(config, options(directory)).await.unwrap();
+    wait(&agent, |status| status.outbox_warning.is_some() && status.clients[0].error.is_some()).await;
+    agent
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -78,7 +78,7 @@ impl JobContext {
         let (outbox, intake) = Outbox::open(crate::outbox::OutboxOptions {
             directory: directory.to_owned(),
             bytes_max: 1 << 30,
-            drops_when_full: true,
+            when_full: crate::outbox::WhenFull::Drop,
             registry: base::metrics::Registry::default(),
             clock: stages.clock.clone(),
         })
