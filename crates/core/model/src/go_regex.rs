@@ -54,7 +54,6 @@ impl GoRegex {
     /// # Errors
     /// [`base::ErrorKind::Invalid`] with the message of Go's parser, and the refusals of [`within_total`].
     pub fn new(text: &str) -> Result<Self> {
-        count_in_total(text)?;
         compiled_cache::get_or_compile(text, false, |size_limit_bytes| {
             Self::compile(text, syntax::Flags::default(), size_limit_bytes, |pattern| pattern)
         })
@@ -66,7 +65,6 @@ impl GoRegex {
     /// # Errors
     /// The errors of [`GoRegex::new`].
     pub fn anchored(text: &str) -> Result<Self> {
-        count_in_total(text)?;
         let flags = syntax::Flags { dot_newline: true, ..syntax::Flags::default() };
         compiled_cache::get_or_compile(text, true, |size_limit_bytes| {
             Self::compile(text, flags, size_limit_bytes, |pattern| format!("^(?:{pattern})$"))

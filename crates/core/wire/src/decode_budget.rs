@@ -20,6 +20,9 @@ const DECODED_BYTES_MIN: usize = 4 << 20;
 /// A lease grows when it is this far behind. All threads share its budget, so growing it for each item would cause contention.
 const LEASE_STEP_BYTES: u64 = 64 << 10;
 
+/// A budget passes its use on to the lease in whole steps of this size, so that most lines need no access to the thread's account.
+const CHARGE_STEP_BYTES: usize = 4 << 10;
+
 thread_local! {
     /// Present while this thread runs [`with_memory`]. Decoders never wait, so all that they take belongs to one request.
     static ACCOUNT: RefCell<Option<Account>> = const { RefCell::new(None) };
@@ -107,7 +110,9 @@ impl DecodeBudget {
     pub fn take(&self, bytes: usize) -> Result<(), WireError> {
         let left = self.left_bytes.get().checked_sub(bytes).ok_or_else(|| self.used_up())?;
         self.left_bytes.set(left);
-        charge(bytes)
+        let used_bytes = self.limit_bytes - left;
+        let steps = used_bytes / CHARGE_STEP_BYTES - (used_bytes - bytes) / CHARGE_STEP_BYTES;
+        if steps == 0 { Ok(()) } else { charge(steps * CHARGE_STEP_BYTES) }
     }
 
     #[cold]

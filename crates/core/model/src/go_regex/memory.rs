@@ -108,10 +108,15 @@ pub async fn leasing<T>(lease: Lease, request: impl Future<Output = T>) -> T {
 /// # Errors
 /// The refusals of [`within_total`].
 pub fn count_in_total(text: &str) -> Result<()> {
+    count_bytes(|| estimated_bytes(text))
+}
+
+/// Like [`count_in_total`], for an expression that takes `bytes`.
+pub(super) fn count_bytes(bytes: impl FnOnce() -> u64) -> Result<()> {
     TOTAL.with_borrow_mut(|total| {
         let Some(total) = total else { return Ok(()) };
         if total.refusal.is_none() {
-            total.refusal = total.add(estimated_bytes(text)).err();
+            total.refusal = total.add(bytes()).err();
         }
         total.refusal.as_ref().map_or(Ok(()), |refusal| Err(Error::new(refusal.kind(), refusal.message())))
     })

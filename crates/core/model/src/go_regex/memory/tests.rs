@@ -48,3 +48,12 @@ fn a_request_leases_large_totals_until_it_ends() {
     assert_eq!(budget.used_bytes(), 0);
     count_large(6).unwrap();
 }
+
+#[test]
+fn cached_expressions_count_too() {
+    let text = "cached.*";
+    let fitting = TOTAL_BYTES_MAX / estimated_bytes(text);
+    let compile = |count: u64| within_total(|| (0..count).try_for_each(|_| GoRegex::new(text).map(drop)));
+    compile(fitting).unwrap();
+    assert!(compile(fitting + 1).is_err());
+}
