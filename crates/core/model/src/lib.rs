@@ -76,7 +76,7 @@ pub use recent::{
     RecentQuery, RecentRows, RecentSource, RecentStreams, RecordPosition, ScannedRows, UNCONFIRMED_ENTRY,
 };
 pub use reduction::{Reduction, TimeGrid};
-pub use row::{DETECTED_LEVEL, RENAMED_FIELDS, RowColumns, RowRef, SURPLUS_LABELS};
+pub use row::{DETECTED_LEVEL, RENAMED_FIELDS, RowColumns, RowRef, SURPLUS_LABELS, is_never_surplus};
 pub use row_shard::RowShard;
 pub use run_rows::{
     EncodedFloats, NumberBodies, NumberTemplate, ReducedBodies, ReducedRows, RowsRef, RunRows,

@@ -20,6 +20,17 @@ pub const RENAMED_FIELDS: &str = "__renamed__";
 /// Label of a log stream that lists the labels which are stored as metadata of its lines instead, separated by commas.
 pub const SURPLUS_LABELS: &str = "__surplus__";
 
+/// Labels that dashboards, selectors and Trefoil's own pages commonly use. Access checks rely on no stored stream listing one of them in
+/// [`SURPLUS_LABELS`], so this list must never change.
+const NEVER_SURPLUS: &str = "app cluster container deployment_environment deployment_environment_name env environment host instance job \
+                             k8s_cluster_name k8s_container_name k8s_namespace_name k8s_pod_name level namespace pod service_name \
+                             service_namespace team tenant";
+
+/// Whether `name` stays a label however many labels its stream has.
+pub fn is_never_surplus(name: &str) -> bool {
+    NEVER_SURPLUS.split(' ').any(|known| known == name)
+}
+
 /// Borrowed row.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct RowRef<'a> {

@@ -11,7 +11,7 @@ use base::Result;
 use model::attribute::{TextType, Value};
 use model::go_regex::GoRegex;
 use model::span::RESOURCE;
-use model::{MatchOp, Matcher, SURPLUS_LABELS, Signal};
+use model::{MatchOp, Matcher, SURPLUS_LABELS, Signal, is_never_surplus};
 
 /// Names that Prometheus and OpenTelemetry have for the same thing.
 const ALIASES: [[&str; 2]; 4] = [
@@ -111,9 +111,10 @@ fn exclusion(signal: Signal, matcher: &Matcher) -> Result<Conjunction> {
     names.dedup();
     if !signal.has_attribute_labels() {
         let mut conditions = Vec::from_iter(names.iter().map(|name| renamed(matcher, name)));
-        if signal.has_detected_labels() {
+        let name = label_name(&matcher.name);
+        if signal.has_detected_labels() && !is_never_surplus(&name) {
             // A label that is stored as metadata is not missing, and may have the excluded value.
-            let listed = format!("(?s:.*,)?{}(?s:,.*)?", label_name(&matcher.name));
+            let listed = format!("(?s:.*,)?{name}(?s:,.*)?");
             conditions.push(Matcher::new(SURPLUS_LABELS, MatchOp::NotRegex, &listed)?);
         }
         return Ok(conditions);

@@ -6,7 +6,10 @@
 
 use crate::lines::labels::INTERNAL_LABELS;
 use limits::Limits;
-use model::{Batch, BatchBuilder, DETECTED_LEVEL, LabelsBuilder, LabelsRef, RowRef, SURPLUS_LABELS, varint};
+use model::{
+    Batch, BatchBuilder, DETECTED_LEVEL, LabelsBuilder, LabelsRef, RowRef, SURPLUS_LABELS, is_never_surplus,
+    varint,
+};
 use std::collections::BTreeMap;
 use wire::otlp::translate::SERVICE_NAME;
 
@@ -17,11 +20,6 @@ const KEPT_MAX: usize = 15;
 /// all labels, because a small push of empty lines could otherwise take gigabytes.
 const COPIED_FACTOR: u64 = 4;
 const COPIED_BYTES_MIN: u64 = 16 << 20;
-
-/// Labels that dashboards, selectors and Trefoil's own pages commonly use.
-const WELL_KNOWN: &str = "app cluster container deployment_environment deployment_environment_name env environment host instance job \
-                          k8s_cluster_name k8s_container_name k8s_namespace_name k8s_pod_name level namespace pod service_name \
-                          service_namespace team tenant";
 
 /// Returns `batch` with the surplus labels of its streams in the metadata of their lines. Streams and lines keep their positions.
 pub fn move_surplus_labels(batch: &Batch, limits: &Limits) -> Batch {
@@ -76,8 +74,10 @@ fn may_move(name: &str, limits: &Limits) -> bool {
     let is_metadata_name = name.starts_with(|letter: char| letter.is_ascii_alphabetic())
         && !name.contains(is_separator)
         && name != DETECTED_LEVEL;
-    let mut texts = limits.texts_with_stream_labels().chain([WELL_KNOWN]);
-    is_metadata_name && !texts.any(|text| text.split(is_separator).any(|word| word == name))
+    let mut texts = limits.texts_with_stream_labels();
+    is_metadata_name
+        && !is_never_surplus(name)
+        && !texts.any(|text| text.split(is_separator).any(|word| word == name))
 }
 
 /// Appends `own` and `surplus` in the encoding of [`model::Labels`]. If both have a name, that of `own` gets the suffix that a query would

@@ -79,3 +79,9 @@ fn a_label_that_is_stored_as_metadata_does_not_count_as_missing() {
         );
     }
 }
+
+#[test]
+fn excluding_a_label_that_never_moves_takes_no_further_condition() {
+    let matcher = Matcher::new("env", MatchOp::NotEqual, "prod").unwrap();
+    assert_eq!(exclusion(Signal::Line, &matcher).unwrap().len(), 1);
+}
