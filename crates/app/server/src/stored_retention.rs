@@ -39,23 +39,27 @@ pub struct StoredRetention {
     agreed: Arc<AgreedRetention>,
     warnings: Warnings,
     has_block_disk: bool,
-    /// The setting that this process stores, because it has created the installation.
-    first: Option<Setting>,
+    /// The setting that this process stores if it turns out to begin the installation.
+    default_setting: Option<Setting>,
+    is_first_start: Box<dyn Fn() -> bool + Send + Sync>,
     /// Stands in for a retention in force that no owner has stored yet.
     inherited: Value,
 }
 
 impl StoredRetention {
     /// Applies the stored retention to `limits` and to `node`, and follows it from now on.
-    pub fn start(
+    pub async fn start(
         node: &ClusterNode,
         limits: &Arc<RuntimeLimits>,
         bucket: &Bucket,
         product: Product,
         warnings: &Warnings,
     ) -> Arc<Self> {
-        let gets_default = node.is_first_start() && product == Product::Trefoil && !limits.file_wins();
-        let first = gets_default.then(|| {
+        let revision = node.record().current();
+        // A cluster without blocks may still have data in its write-ahead logs.
+        let has_run = !revision.description.members.is_empty();
+        let gets_default = !has_run && product == Product::Trefoil && !limits.file_wins();
+        let default_setting = gets_default.then(|| {
             let space = bucket.local_directory().and_then(DiskSpace::of);
             Setting::of_first_start(&limits.config(), space.filter(|space| space.total_bytes > 0))
         });
@@ -66,10 +70,15 @@ impl StoredRetention {
             agreed: node.retention().clone(),
             warnings: warnings.clone(),
             has_block_disk: bucket.local_directory().is_some(),
-            first,
-            inherited: retention_of_members(&node.record().current().description),
+            default_setting,
+            is_first_start: node.first_start_test(),
+            inherited: retention_of_members(&revision.description),
         });
-        stored.apply();
+        let in_bucket = stored.apply();
+        // Once the stores have opened, the disk is no longer new, so no later start would store the default.
+        if stored.first_setting().is_some() {
+            stored.store(&in_bucket).await;
+        }
         node.retention().set_own(limits.watch_retention());
         if let Some(setting) = limits.stored().filter(|setting| setting.value.is_set() && !limits.file_wins())
         {
@@ -121,21 +130,26 @@ impl StoredRetention {
         self.record.change(&edit).await.map(drop)
     }
 
-    /// Applies the newest revision that this process knows.
-    fn apply(&self) {
+    fn first_setting(&self) -> Option<&Setting> {
+        self.default_setting.as_ref().filter(|_| (self.is_first_start)())
+    }
+
+    /// Applies the newest revision that this process knows, and returns its retention in force.
+    fn apply(&self) -> RetentionSettings {
         let description = &self.record.current().description;
-        let setting = setting_in(description, self.has_block_disk).or_else(|| self.first.clone());
+        let setting = setting_in(description, self.has_block_disk).or_else(|| self.first_setting().cloned());
         self.limits.set_stored(setting);
         let standing = *self.standing.borrow();
         let in_force = get(description, IN_FORCE).unwrap_or(&self.inherited);
         // Settings that this release cannot read keep everything.
-        let ceiling = (standing != Standing::Owner)
-            .then(|| RetentionSettings::deserialize(in_force).unwrap_or_default());
+        let in_bucket = RetentionSettings::deserialize(in_force).unwrap_or_default();
+        let ceiling = (standing != Standing::Owner).then(|| in_bucket.clone());
         let own = self.limits.watch_retention().borrow().clone();
         let is_held_back = ceiling.as_ref().is_some_and(|ceiling| ceiling.holds_back(&own));
         let is_reported = is_held_back && standing == Standing::Guest && self.agreed.is_compactor();
         self.warnings.set(&HELD_BACK, "", is_reported);
         self.agreed.set_ceiling(ceiling);
+        in_bucket
     }
 
     /// Never returns.
@@ -145,8 +159,8 @@ impl StoredRetention {
         let mut own = self.limits.watch_retention();
         let mut pause = PAUSE_MIN;
         loop {
-            self.apply();
-            let is_settled = self.store().await;
+            let in_bucket = self.apply();
+            let is_settled = self.store(&in_bucket).await;
             tokio::select! {
                 // With a fixed order, simulations can be repeated.
                 biased;
@@ -160,16 +174,23 @@ impl StoredRetention {
     }
 
     /// Brings the record up to date. Returns `false` if that has failed, or waits for the other compactors.
-    async fn store(&self) -> bool {
+    async fn store(&self, in_bucket: &RetentionSettings) -> bool {
         let own = self.limits.watch_retention().borrow().clone();
-        let decides = *self.standing.borrow() == Standing::Owner && self.agreed.is_compactor();
+        let standing = *self.standing.borrow();
+        let decides = self.agreed.may_replace(in_bucket, &own, standing);
         // Compactors that disagree would overwrite each other's settings without end.
         let in_force = (decides && self.agreed.all_have(&own)).then(|| json!(*own));
+        let first = self.first_setting();
+        let file_decides = in_force.is_some() && self.limits.file_wins();
         let edit = |description: &mut Description| {
-            if let Some(first) = &self.first
+            if let Some(first) = first
                 && get(description, SETTING).is_none()
             {
                 put(description, SETTING, json!(first));
+            }
+            // The data can outgrow the default limit now, and a start without the file's retention must not cut it back.
+            if file_decides && setting_in(description, true).is_some_and(|setting| setting.is_default) {
+                put(description, SETTING, json!(Setting { is_default: true, ..Setting::default() }));
             }
             let known = in_force.as_ref().or(get(description, IN_FORCE)).unwrap_or(&self.inherited).clone();
             put(description, IN_FORCE, known);

@@ -86,6 +86,7 @@ pub async fn restore(
     prepare_format(state, storage, options.dry_run).await?;
     if !options.dry_run {
         mark_restore(state, storage, is_copy).await?;
+        state.restore_retention(storage).await?;
     }
     // A dry run over the blocks finds the tenants that will get some.
     let planned = state.restore_blocks(storage, true, &mut |_, _, _| {}).await?;

@@ -37,10 +37,10 @@ impl ClusterNode {
         &self.record
     }
 
-    /// Whether this process has created the installation, on a new disk and an unused bucket.
-    pub fn is_first_start(&self) -> bool {
+    /// Returns a test of whether this process has begun on a new disk and a bucket without blocks. It fails until the bucket answers.
+    pub fn first_start_test(&self) -> Box<dyn Fn() -> bool + Send + Sync> {
         let start = self.start_source();
-        start() == Some(Start::First)
+        Box::new(move || start() == Some(Start::First))
     }
 
     /// Whether this process has created the installation for data that had none, such as that of its directory.

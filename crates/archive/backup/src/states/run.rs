@@ -17,6 +17,7 @@ use cluster::disk_list::DiskList;
 use cluster::disks::Disk;
 use cluster::format_version::copy_version;
 use cluster::identity::stored_id;
+use cluster::installation::InstallationRecord;
 use model::{BoxFuture, Signal, Tenant};
 use std::collections::{BTreeSet, HashMap, HashSet};
 use std::path::PathBuf;
@@ -137,6 +138,8 @@ async fn add_state(
     };
     let before = destination.newest().await?;
     let installation = stored_id(storage).await?;
+    let revision = InstallationRecord::open(storage).await.refresh().await?;
+    let stored_retention = revision.description.stored_retention.clone();
     let (flushed_ns, lost_disks) = judge_disks(storage, options.flushed_ns, installation.is_some()).await?;
     let draft = Draft::begin(destination, before.as_ref().map(|(id, _)| *id)).await?;
     copy_version(storage, &draft.documents).await?;
@@ -147,7 +150,7 @@ async fn add_state(
     let record = next_record(before.as_ref().map(|(_, record)| record), live, tenant, listed_ns);
     let host_files = options.host_files.clone().filter(|_| tenant.is_none());
     let host_files = host_files.or_else(|| before.as_ref()?.1.host_files.clone());
-    let record = Record { installation, flushed_ns, host_files, ..record };
+    let record = Record { installation, flushed_ns, host_files, stored_retention, ..record };
     // Such a state would be restored by default, and pruning would then remove all data.
     let is_empty = |record: &Record| record.blocks.is_empty() && record.lost.is_empty();
     if is_empty(&record) && before.as_ref().is_some_and(|(_, before)| !is_empty(before)) {
