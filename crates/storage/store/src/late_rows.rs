@@ -1,7 +1,7 @@
 //! Records the time ranges of rows that have arrived late, so that rules can find out which times they must
 //! evaluate again.
 
-use base::unit::SECOND_NS;
+use base::unit::{DAY_NS, SECOND_NS};
 use model::select::LATE_NS_MIN;
 use model::{RunStats, TimeRange};
 use serde::{Deserialize, Serialize};
@@ -15,6 +15,12 @@ const ARRIVAL_NS_MIN: i64 = SECOND_NS;
 
 /// Maximum number of ranges for the rows of one stream in one batch.
 const BATCH_RANGES_MAX: usize = 8;
+
+/// Maximum number of entries of a rewritten block. They stay in the catalogue as long as the block.
+const INHERITED_MAX: usize = 4;
+
+/// Rules ask for no arrivals that are older than this.
+const INHERITED_AGE_NS_MAX: i64 = DAY_NS;
 
 /// A time range of late rows, and when they arrived. A merged entry has the latest arrival time, and a range
 /// that covers all rows.
@@ -67,6 +73,15 @@ pub(crate) fn runs_since(list: &[LateRows], since_ns: i64, range: TimeRange) -> 
         |late: &&LateRows| late.arrived_ns >= since_ns && range.overlaps(late.min_ns, late.max_ns);
     let run = |late: &LateRows| RunStats { min_ns: late.min_ns, max_ns: late.max_ns, rows: 0, bytes: 0 };
     list.iter().filter(is_wanted).map(run).collect()
+}
+
+/// The entries for a block with rows in `times_ns` that replaces blocks with the entries `list`. Rules may not have asked for
+/// these yet, as when the compactor is quicker than they are after a restart.
+pub(crate) fn inherited(list: &[LateRows], times_ns: &RangeInclusive<i64>, now_ns: i64) -> Vec<LateRows> {
+    let recent = list.iter().filter(|late| now_ns.saturating_sub(late.arrived_ns) <= INHERITED_AGE_NS_MAX);
+    let mut entries = recent.filter_map(|late| late.within(times_ns)).collect();
+    merge_down(&mut entries, INHERITED_MAX);
+    entries
 }
 
 /// Merges entries until at most `count_max` are left. Readers ask for the newest arrivals, so these stay the

@@ -39,8 +39,8 @@ pub struct BlockMeta {
     /// Whether the block has the dense encoding, or a sample has shown that it would gain too little from it.
     #[serde(default, rename = "dense", skip_serializing_if = "std::ops::Not::not")]
     pub is_dense: bool,
-    /// Describes the rows that arrived late, for a block that a flush has written. This is stored only in the
-    /// catalogue, not in the object, and is dropped when the block is rewritten.
+    /// Describes the rows that arrived late, for rules. This is stored only in the catalogue, not in the
+    /// object. A rewrite keeps only the arrivals of the last day.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub late: Vec<LateRows>,
 }

@@ -50,3 +50,11 @@ fn a_long_span_does_not_make_the_time_after_it_late() {
     assert_eq!(old, [&RunStats { min_ns: long_ns, max_ns: long_ns, rows: 0, bytes: 0 }]);
     assert!(noted(&[(now_ns, vec![now_ns - SECOND_NS, now_ns + HOUR_NS])]).is_empty());
 }
+
+#[test]
+fn a_rewritten_block_inherits_the_recent_arrivals_of_its_rows() {
+    let now_ns = 100 * HOUR_NS;
+    let late = |age_ns: i64, min_ns, max_ns| LateRows { arrived_ns: now_ns - age_ns, min_ns, max_ns };
+    let list = [late(MINUTE_NS, 5, 15), late(MINUTE_NS, 30, 40), late(25 * HOUR_NS, 12, 18)];
+    assert_eq!(inherited(&list, &(10..=20), now_ns), [late(MINUTE_NS, 10, 15)]);
+}
