@@ -97,7 +97,8 @@ impl GroupEvaluator {
         }
     }
 
-    async fn last_evaluation_ns(&self, ts_ns: i64) -> Result<Option<i64>> {
+    /// The time of the newest evaluation by any ruler up to `ts_ns`.
+    pub(super) async fn last_evaluation_ns(&self, ts_ns: i64) -> Result<Option<i64>> {
         let selector =
             format!("{GROUP_EVALUATION}{{{RULE_GROUP}={}}}", GoQuoted(&self.group.key.to_string()));
         let newest_s = self

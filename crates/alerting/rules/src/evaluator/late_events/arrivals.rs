@@ -10,7 +10,7 @@ use super::ledger::Ledger;
 use super::windows::{CLOCK_LEAD_NS_MAX, Windows};
 use super::{AGE_NS_MAX, LateEvents};
 use crate::evaluator::GroupEvaluator;
-use base::unit::{Period, SECOND_NS};
+use base::unit::{MS_NS, Period, SECOND_NS};
 use model::{PerSignal, RunStats, Signal, StreamStats};
 use std::collections::BTreeMap;
 
@@ -63,8 +63,10 @@ impl GroupEvaluator {
                 let kept =
                     state.late.events.take().filter(|events| Some(&events.windows) == windows.as_ref());
                 let complete_ns = state.alerts.complete_ns;
-                let events =
-                    kept.or_else(|| Some(self.begin_events(windows?, complete_ns, previous_ns, ts_ns)));
+                let events = match windows.filter(|_| kept.is_none()) {
+                    Some(windows) => Some(self.begin_events(windows, complete_ns, previous_ns, ts_ns).await),
+                    None => kept,
+                };
                 let Some(state) = self.rules.get_mut(at) else { continue };
                 state.late.events = events;
             }
@@ -95,15 +97,21 @@ impl GroupEvaluator {
 
     /// Creates the late-event state of a rule that is new to this process. `complete_ns` is the last
     /// evaluation whose results are known to have been reported.
-    fn begin_events(
+    async fn begin_events(
         &self,
         windows: Windows,
         complete_ns: i64,
         previous_ns: Option<i64>,
         ts_ns: i64,
     ) -> Box<LateEvents> {
-        // A crash may have kept the results of the previous evaluation from being sent.
-        let reported_ns = complete_ns.max(previous_ns.unwrap_or(ts_ns) - self.interval_ns);
+        // A crash may have kept the results of the previous evaluation from being sent. That evaluation may have caught up with
+        // an earlier gap, so only the one before it is certain.
+        let earlier_ns = match previous_ns.filter(|previous_ns| complete_ns < *previous_ns) {
+            Some(previous_ns) => self.last_evaluation_ns(previous_ns - MS_NS).await.unwrap_or_default(),
+            None => None,
+        };
+        let scheduled_ns = previous_ns.unwrap_or(ts_ns) - self.interval_ns;
+        let reported_ns = complete_ns.max(earlier_ns.unwrap_or(scheduled_ns).min(scheduled_ns));
         let since_ns = match previous_ns {
             // Reports are stored only if they change something, so an old `complete_ns` does not prove a gap.
             Some(previous_ns) if complete_ns >= previous_ns - self.environment.outage_tolerance_ns => {

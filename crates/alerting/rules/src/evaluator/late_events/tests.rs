@@ -190,6 +190,19 @@ async fn an_alert_that_a_crash_has_kept_from_being_sent_begins_again() {
 }
 
 #[tokio::test]
+async fn a_second_crash_loses_no_event_from_before_the_first() {
+    let mut server = Server::new(INTERVAL_S, "> 0", 0);
+    server.firing_at(0).await;
+    server.go_to(5);
+    server.push(5, "msg=panic kind=a").await;
+    for second in [60, 120] {
+        server.fixture.inbox.1.lock().clear();
+        server.restart();
+        assert_eq!(server.firing_at(second).await.len(), 1, "at {second} s");
+    }
+}
+
+#[tokio::test]
 async fn a_backlog_counts_at_the_times_of_its_lines() {
     for (condition, for_s, expected) in
         [("> 3", 0, vec!["burst"]), ("> 0", 600, vec!["steady"]), ("< 3", 0, vec![])]
