@@ -14,7 +14,7 @@
 
 mod encoder;
 
-use crate::block::BlockMeta;
+use crate::block::{BlockMeta, rename_while};
 use crate::catalogue::{Change, Checkpoint};
 use crate::compact::ORPHAN_AGE_NS;
 use crate::engine::Engine;
@@ -222,7 +222,7 @@ impl Engine {
             }
             drop(announcement);
             // These objects have tombstones or are gone, because they lay in the bucket uncommitted for
-            // so long that they were taken for orphans. They can be put again once they are deleted.
+            // so long that they were taken for orphans. The next attempt gives those with a tombstone other names.
             tracing::warn!(tenant = %name, "new blocks stayed uncommitted for so long that they were marked for deletion; writing them again");
             tokio::time::sleep(TOMBSTONE_WAIT).await;
         };
@@ -281,7 +281,11 @@ impl Engine {
                 }
                 match step? {
                     EncodeStep::Continue => {}
-                    EncodeStep::Block(mut meta, bytes, keys) => {
+                    EncodeStep::Block(mut meta, mut bytes, keys) => {
+                        // A node that has taken over these rows may have written the same block, which may be replaced by now.
+                        rename_while(&mut meta, &mut bytes, |name| {
+                            self.catalogue.state().has_tombstone(name)
+                        })?;
                         let range = meta.min_ns..=meta.max_ns;
                         meta.late = late.iter().filter_map(|late| late.within(&range)).collect();
                         let what = format!("put block {}", meta.name);

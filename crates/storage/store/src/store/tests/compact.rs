@@ -237,7 +237,7 @@ async fn temporary_files_of_killed_puts_are_removed_after_a_day() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_block_with_a_tombstone_is_put_again() {
+async fn a_flushed_block_with_a_tombstone_gets_another_name() {
     let setup = TestSetup::new();
     let store = setup.open().await;
     push(&store, "a", &[(1, "one")]).await;
@@ -250,15 +250,9 @@ async fn a_block_with_a_tombstone_is_put_again() {
     assert_eq!(store.engine.mark_orphans(far_ns()).await.unwrap(), 1);
     // The same rows give a block with the same name, which has a tombstone and must not be committed.
     store.engine.sync_points.stop_at(None);
-    let again = tokio::time::timeout(
-        std::time::Duration::from_millis(300),
-        store.engine.flush(&tenant, FlushReason::Forced),
-    );
-    assert!(again.await.is_err(), "it waits until the object is deleted");
-    assert_eq!((blocks(&store), texts(&store).await.join(" ")), (0, "one".to_owned()));
-    store.retain(far_ns() + HOUR_NS).await.unwrap();
-    assert_eq!(objects(&setup).await, 0);
     store.flush(None).await.unwrap();
+    assert_eq!(objects(&setup).await, 2);
+    store.retain(far_ns() + HOUR_NS).await.unwrap();
     assert_eq!((blocks(&store), objects(&setup).await, memory_rows(&store)), (1, 1, 0));
     assert_eq!(texts(&store).await.join(" "), "one");
 }

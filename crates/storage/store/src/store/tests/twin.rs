@@ -278,8 +278,8 @@ async fn run_steps(block_bytes: u64, steps: Vec<Step>) {
                 let engine = store.engine.clone();
                 super::compact::kill_at(store, point, async move { compact(&engine).await }).await;
                 store = setup.open().await;
-                // A repeated batch gives a block with the same name. If that has a tombstone, a flush would
-                // wait until it is deleted.
+                // A repeated batch gives a block with the same name. It keeps that name once the tombstone
+                // is gone.
                 store.engine.delete_removed(Clock::System.now_ns() + DAY_NS).await.unwrap();
             }
             Step::Query(query) => {
