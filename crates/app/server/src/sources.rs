@@ -19,6 +19,7 @@ use cluster::Members;
 use cluster::fitness;
 use cluster::member::{Member, Role, State};
 use cluster::membership::MemberStatus;
+use cluster::view::View;
 use model::PerSignal;
 use parking_lot::Mutex;
 use spanmetrics::SpanMetrics;
@@ -174,6 +175,7 @@ impl Sources {
     fn update(&self) {
         self.stops.note_running(self.members.own().state != State::Joining, self.clock.now_ns());
         let view = self.members.view();
+        self.stops.note_others(others_since_ns(&view));
         let distributors = self.members.with_role(Role::Distributor);
         let is_distributor = |name: &str| distributors.iter().any(|member| *member.name == *name);
         let others = view.members().iter().filter(|status| !view.is_own(&status.member.name));
@@ -279,6 +281,16 @@ impl Sources {
         }
         self.stops.set(stops);
     }
+}
+
+/// The time since which both a distributor and an ingester have run on other nodes without a restart.
+fn others_since_ns(view: &View) -> Option<i64> {
+    let first_start_ns = |role: Role| {
+        let running = view.members().iter().filter(|status| status.is_healthy).map(|status| &status.member);
+        let others = running.filter(|member| member.state == State::Active && !view.is_own(&member.name));
+        others.filter(|member| member.roles.contains(&role)).map(|member| member.incarnation).min()
+    };
+    i64::try_from(first_start_ns(Role::Distributor)?.max(first_start_ns(Role::Ingester)?)).ok()
 }
 
 fn distributor() -> Source {

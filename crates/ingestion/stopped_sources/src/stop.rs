@@ -47,6 +47,8 @@ pub struct Stops {
     list: Arc<Mutex<Arc<[Stop]>>>,
     /// The period during which this process has run without a gap, or `None` if that is not tracked.
     awake_ns: Arc<Mutex<Option<Range<i64>>>>,
+    /// The start of the time in which other nodes have been there to accept pushes, or `None` if there are none.
+    others_since_ns: Arc<Mutex<Option<i64>>>,
     /// Whether the stored records of scrapes have yet to be read.
     pub is_loading: Arc<AtomicBool>,
 }
@@ -64,6 +66,16 @@ impl Stops {
     pub fn note_running(&self, is_serving: bool, now_ns: i64) {
         let since_ns = self.awake_since_ns(now_ns).filter(|_| is_serving).unwrap_or(now_ns);
         *self.awake_ns.lock() = Some(since_ns..now_ns);
+    }
+
+    /// Notes since when other nodes that accept pushes have been running; `None` if none does.
+    pub fn note_others(&self, since_ns: Option<i64>) {
+        *self.others_since_ns.lock() = since_ns;
+    }
+
+    /// Whether other nodes have been there to accept pushes from `time_ns` on.
+    pub fn have_others_run_since(&self, time_ns: i64) -> bool {
+        self.others_since_ns.lock().is_some_and(|since_ns| since_ns <= time_ns)
     }
 
     /// The time at which the most recent gap of this process ended. A shutdown, a pause, host sleep and a clock jump all count as gaps.

@@ -89,7 +89,10 @@ impl GroupEvaluator {
     pub(super) fn note_gap(&mut self, gap_ns: std::ops::Range<i64>) {
         // A host that stalls in every interval must not keep its rules frozen for ever.
         let is_stall = self.follows_gap && gap_ns.end - gap_ns.start <= CATCH_UP_NS + self.interval_ns;
-        self.follows_gap = !gap_ns.is_empty();
+        // Senders turn to other nodes while one restarts. After a longer gap, those may have been suspended too.
+        let is_bridged = gap_ns.end - gap_ns.start <= self.interval_ns
+            && self.environment.stops.have_others_run_since(gap_ns.start);
+        self.follows_gap = !gap_ns.is_empty() && !is_bridged;
         if self.follows_gap && !is_stall {
             self.begin_outage(gap_ns.start, gap_ns.start);
             self.end_outage(gap_ns.end);

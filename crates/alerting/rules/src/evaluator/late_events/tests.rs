@@ -190,6 +190,26 @@ async fn an_alert_that_a_crash_has_kept_from_being_sent_begins_again() {
 }
 
 #[tokio::test]
+async fn a_short_restart_freezes_no_rule_while_other_nodes_accept_pushes() {
+    for (others_since_s, back_s, is_frozen) in [(-100, 15, false), (5, 15, true), (-100, 300, true)] {
+        let mut server = Server::new(INTERVAL_S, "> 0", 0);
+        server.firing_at(0).await;
+        server.push(0, "msg=fine").await;
+        server.restart();
+        let stops = &server.fixture.environment.stops;
+        stops.note_running(true, (START + back_s - 1) * S);
+        stops.note_others(Some((START + others_since_s) * S));
+        server.firing_at(back_s).await;
+        let frozen_since_ns = server.evaluator.group.status().rules[0].frozen_since_ns;
+        assert_eq!(
+            frozen_since_ns.is_some(),
+            is_frozen,
+            "others since {others_since_s} s, back at {back_s} s"
+        );
+    }
+}
+
+#[tokio::test]
 async fn a_second_crash_loses_no_event_from_before_the_first() {
     let mut server = Server::new(INTERVAL_S, "> 0", 0);
     server.firing_at(0).await;
