@@ -103,8 +103,12 @@ impl Bucket {
         Box::pin(async move {
             let attempts = AtomicU64::new(0);
             match self.put_new_counting(name, bytes.clone(), &attempts).await {
+                Ok(()) => return Ok(true),
                 Err(error) if error.kind() == ErrorKind::Conflict => {}
-                result => return result.map(|()| true),
+                Err(error) => {
+                    let look = Box::pin(self.has_content(name, &bytes));
+                    return self.look_after_failure(error, &attempts, look).await;
+                }
             }
             // After a retry, the conflict may be with this call's own earlier attempt, so compare the contents. An object that has
             // been deleted since the conflict counts as another writer's.

@@ -286,6 +286,10 @@ impl Engine {
                     .iter_mut()
                     .for_each(|output| output.downsampled = output.downsampled.or(first.downsampled));
             }
+            let late: Vec<_> = inputs.iter().flat_map(|input| &input.late).copied().collect();
+            for output in &mut outputs {
+                output.late = crate::late_rows::inherited(&late, &(output.min_ns..=output.max_ns), at_ns);
+            }
             let change = Change { added: outputs, removed, ..Change::default() };
             let all_listed = |state: &crate::catalogue::State| {
                 inputs.iter().all(|meta| state.has(&meta.tenant, &meta.name))

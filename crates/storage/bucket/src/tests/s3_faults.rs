@@ -33,6 +33,8 @@ async fn a_failed_create_looks_for_its_object() {
     bucket.put("a", Bytes::from_static(b"mine")).await.unwrap();
     assert!(bucket.create("a", Bytes::from_static(b"mine")).await.unwrap());
     assert!(!bucket.create("a", Bytes::from_static(b"other")).await.unwrap());
+    assert!(bucket.create_unless_taken("a", Bytes::from_static(b"mine")).await.unwrap());
+    assert!(!bucket.create_unless_taken("a", Bytes::from_static(b"other")).await.unwrap());
     for (name, content) in [("a", "longer"), ("b", "mine")] {
         assert_eq!(bucket.put(name, content.into()).await.unwrap_err().kind(), ErrorKind::Unavailable);
     }
