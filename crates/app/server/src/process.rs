@@ -78,15 +78,12 @@ async fn start_all(options: ServerOptions) -> Result<RunningServer> {
     let (bucket, bucket_move) = open_bucket(&config, &registry, &clock).await?;
     installation.confirm_retention(&mut config, &bucket).await?;
     let config = Arc::new(config);
-    let names_retention = config.compactor.retention_enabled || installation.load()?.names_retention;
-    let limits = RuntimeLimits::with_tenancy(&config, &shared_limits, tenancy.clone(), names_retention)?;
-    limits.follow_file(config.runtime_config.period.duration(), &registry);
+    let limits = open_limits(&config, &shared_limits, &installation, &tenancy, &registry)?;
     let release = format!("{} (commit {:.12})", build.version, build.revision);
     let mut node =
         unless_refused(&bucket, Box::pin(ClusterNode::open(&config, &bucket, &registry, release))).await?;
     node.take_part_in(bucket_move);
-    let retention =
-        StoredRetention::start(&node, &limits, &bucket, installation.product(), registry.warnings()).await;
+    let retention = StoredRetention::start(&node, &limits, &bucket, installation.product(), &registry).await;
     let pins = Arc::new(pins::PinStore::new(Documents::open(&bucket, StateKind::Pins)));
     let shared = SharedResources::new(
         config.clone(),
@@ -135,6 +132,20 @@ async fn start_all(options: ServerOptions) -> Result<RunningServer> {
     let first_admin = FirstAdmin::prepare(&context, installation.product()).await?;
     let Foundation { bucket, node, stores, .. } = foundation;
     Ok(RunningServer { http, first_admin, data, bucket, node, stores, services, handoff, flush_on_shutdown })
+}
+
+/// Reads the limits of the tenants, and follows the runtime file.
+fn open_limits(
+    config: &Config,
+    shared_limits: &[config::DerivedLimit],
+    installation: &Installation,
+    tenancy: &Tenancy,
+    registry: &Registry,
+) -> Result<Arc<RuntimeLimits>> {
+    let names_retention = config.compactor.retention_enabled || installation.load()?.names_retention;
+    let limits = RuntimeLimits::with_tenancy(config, shared_limits, tenancy.clone(), names_retention)?;
+    limits.follow_file(config.runtime_config.period.duration(), registry);
+    Ok(limits)
 }
 
 /// Binds the ports, and starts the work that needs the whole `context`.

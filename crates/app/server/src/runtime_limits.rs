@@ -54,7 +54,7 @@ pub struct RuntimeLimits {
 struct Snapshot {
     /// The configuration of the file.
     config: Arc<Config>,
-    stored: Stored,
+    stored: StoredSetting,
     /// `config` with the stored retention, if that applies.
     effective: Arc<Config>,
     shared_limits: Vec<DerivedLimit>,
@@ -69,7 +69,7 @@ struct Snapshot {
 
 /// The retention that the installation stores.
 #[derive(Clone)]
-struct Stored {
+struct StoredSetting {
     setting: Option<Setting>,
     /// Whether the file names a retention, so that `setting` does not apply.
     file_wins: bool,
@@ -107,7 +107,7 @@ impl RuntimeLimits {
         tenancy: Tenancy,
         names_retention: bool,
     ) -> Result<Arc<Self>> {
-        let stored = Stored { setting: None, file_wins: names_retention };
+        let stored = StoredSetting { setting: None, file_wins: names_retention };
         let snapshot = Snapshot::new(Arc::new(config.clone()), stored, shared_limits, read(config)?)?;
         Ok(Arc::new(Self {
             tenancy,
@@ -183,7 +183,7 @@ impl RuntimeLimits {
         if old.stored.setting == setting {
             return;
         }
-        let stored = Stored { setting, file_wins: old.stored.file_wins };
+        let stored = StoredSetting { setting, file_wins: old.stored.file_wins };
         match Snapshot::new(old.config.clone(), stored, &old.shared_limits, old.text.clone()) {
             Ok(new) => self.publish(new.after(&old)),
             Err(error) => tracing::error!(%error, "cannot apply the stored retention to the runtime file"),
@@ -209,7 +209,7 @@ impl RuntimeLimits {
     ) -> Result<()> {
         let mut file = self.file.lock();
         let old = self.current.load_full();
-        let stored = Stored { setting: old.stored.setting.clone(), file_wins: names_retention };
+        let stored = StoredSetting { setting: old.stored.setting.clone(), file_wins: names_retention };
         let with_text = |text| Snapshot::new(config.clone(), stored.clone(), shared_limits, text);
         let new = read(config).and_then(with_text).or_else(|error| {
             // A broken runtime file has its own warning, and must not block a reload that removes a user, for
@@ -279,7 +279,7 @@ impl Snapshot {
     /// effect.
     fn new(
         config: Arc<Config>,
-        stored: Stored,
+        stored: StoredSetting,
         shared_limits: &[DerivedLimit],
         text: Option<String>,
     ) -> Result<Self> {

@@ -7,6 +7,7 @@ use crate::cluster::ClusterNode;
 use crate::retention::{AgreedRetention, RetentionSettings, Setting};
 use crate::runtime_limits::RuntimeLimits;
 use base::disk::DiskSpace;
+use base::metrics::Registry;
 use base::{Error, ErrorKind, Result, Warning, Warnings};
 use bucket::Bucket;
 use cluster::installation::{Description, InstallationRecord, Standing};
@@ -53,7 +54,7 @@ impl StoredRetention {
         limits: &Arc<RuntimeLimits>,
         bucket: &Bucket,
         product: Product,
-        warnings: &Warnings,
+        registry: &Registry,
     ) -> Arc<Self> {
         let revision = node.record().current();
         // A cluster without blocks may still have data in its write-ahead logs.
@@ -68,7 +69,7 @@ impl StoredRetention {
             standing: node.watch_standing(),
             limits: limits.clone(),
             agreed: node.retention().clone(),
-            warnings: warnings.clone(),
+            warnings: registry.warnings().clone(),
             has_block_disk: bucket.local_directory().is_some(),
             default_setting,
             is_first_start: node.first_start_test(),

@@ -59,11 +59,8 @@ pub async fn run(args: &ImportOptions, location: &str) -> Result<()> {
         ));
     }
     if let Some(room_bytes) = import.plan.tenants.iter().find_map(|tenant| tenant.room_bytes) {
-        check_fit(
-            "the data to import takes",
-            import.plan.total(|tenant| tenant.pending).stored_bytes,
-            room_bytes,
-        )?;
+        let pending = import.plan.total(|tenant| tenant.pending);
+        check_fit("the data to import takes", pending.stored_bytes, room_bytes)?;
     }
     if args.plan {
         return Ok(());

@@ -27,7 +27,7 @@ const WAIT: Duration = Duration::from_secs(20);
 
 const JSON: &str = "application/json";
 
-struct Sent {
+struct Payload {
     name: &'static str,
     content_type: &'static str,
     body: Vec<u8>,
@@ -47,7 +47,7 @@ impl Measurement {
     }
 }
 
-fn bodies_of_tiny_items() -> [Sent; 5] {
+fn bodies_of_tiny_items() -> [Payload; 5] {
     let many = |item: &str| item.repeat(BODY_BYTES / item.len());
     let nested = |message: Vec<u8>, field: u32| {
         let mut out = Vec::new();
@@ -57,15 +57,15 @@ fn bodies_of_tiny_items() -> [Sent; 5] {
     let objects = format!("[{}{{}}]", many("{},"));
     let records = nested(nested(many("\x12\0").into_bytes(), 2), 1);
     [
-        Sent {
+        Payload {
             name: "streams",
             content_type: JSON,
             body: format!(r#"{{"streams":{objects}}}"#).into_bytes(),
         },
-        Sent { name: "objects", content_type: JSON, body: objects.into_bytes() },
-        Sent { name: "broken lines", content_type: JSON, body: many("{\n").into_bytes() },
-        Sent { name: "records", content_type: "application/x-protobuf", body: records },
-        Sent {
+        Payload { name: "objects", content_type: JSON, body: objects.into_bytes() },
+        Payload { name: "broken lines", content_type: JSON, body: many("{\n").into_bytes() },
+        Payload { name: "records", content_type: "application/x-protobuf", body: records },
+        Payload {
             name: "form",
             content_type: "application/x-www-form-urlencoded",
             body: many("a=b&").into_bytes(),
@@ -103,7 +103,7 @@ async fn push_services(server: &TestServer) {
     }
 }
 
-async fn measure(server: &TestServer, row: &Row, path: &str, sent: &Sent) -> Measurement {
+async fn measure(server: &TestServer, row: &Row, path: &str, sent: &Payload) -> Measurement {
     let request = Request::builder().method(&row.method).uri(escaped(path));
     let request = request.header(header::CONTENT_TYPE, sent.content_type);
     let body = sent.body.clone();
@@ -137,8 +137,9 @@ async fn endpoints_allocate_little_more_than_they_lease() {
         // A row for POST with the handler of GET would only repeat the queries of that row.
         if is_get || (row.effect == Effect::Reads && !row.has_get_handler) {
             for (path, body) in requests::groups(row).into_iter().flatten() {
-                measured
-                    .push(measure(&server, row, &path, &Sent { name: "", content_type: JSON, body }).await);
+                measured.push(
+                    measure(&server, row, &path, &Payload { name: "", content_type: JSON, body }).await,
+                );
             }
         }
         if !is_get {
