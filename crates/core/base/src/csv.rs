@@ -11,7 +11,7 @@ const SEPARATORS: &str = ";\t\r\n";
 pub enum Quotes {
     /// Every cell.
     Always,
-    /// Those with a comma, a quote or a line break.
+    /// Cells with a comma, a quote or a line break.
     IfNeeded,
 }
 

@@ -20,13 +20,13 @@ const MAX_PROGRAM_BYTES: usize = 128 << 10;
 type Key = (Box<str>, bool);
 
 #[derive(Clone)]
-struct Compiled {
+struct CacheEntry {
     regex: GoRegex,
     /// Estimating parses the expression, which the cache must save too.
     estimated_bytes: u64,
 }
 
-static COMPILED: LazyLock<Cache<Key, Compiled>> = LazyLock::new(|| Cache::new(MAX_ENTRIES));
+static COMPILED: LazyLock<Cache<Key, CacheEntry>> = LazyLock::new(|| Cache::new(MAX_ENTRIES));
 
 /// Returns the expression from the cache, or else calls `compile` with the maximum program size in bytes.
 /// Either way, it counts towards the current total.
@@ -46,6 +46,6 @@ pub(super) fn get_or_compile(
     }
     count_in_total(text)?;
     let Ok(small) = compile(MAX_PROGRAM_BYTES) else { return compile(SIZE_LIMIT_BYTES) };
-    COMPILED.insert(key, Compiled { regex: small.clone(), estimated_bytes: estimated_bytes(text) });
+    COMPILED.insert(key, CacheEntry { regex: small.clone(), estimated_bytes: estimated_bytes(text) });
     Ok(small)
 }
