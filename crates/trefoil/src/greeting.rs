@@ -3,7 +3,8 @@
 
 use crate::output;
 use crate::terminal::{Colors, ProgressBar, bytes_text};
-use base::unit::ByteSize;
+use config::Config;
+use model::Signal;
 use server::{FirstAdmin, FirstAdminOffer, RunningServer, StartupProgress};
 use std::io::Write as _;
 use std::net::SocketAddr;
@@ -18,8 +19,8 @@ pub struct Greeting {
     /// Name and address of the other ports.
     other_ports: Vec<(&'static str, SocketAddr)>,
     data: PathBuf,
-    /// The limit on the size of all stored data.
-    size_limit: Option<ByteSize>,
+    /// The retention in force. `None` if everything is kept.
+    retention: Option<String>,
     /// Log files of the demo. `None` without the demo.
     followed_files: Option<Vec<PathBuf>>,
     /// `None` if the server needs no administrator.
@@ -52,7 +53,7 @@ impl Greeting {
             url: format!("{}{}", http.local_url(), http.path_prefix()),
             other_ports: http.addresses().into_iter().filter(|(name, _)| *name != "http").collect(),
             data: std::fs::canonicalize(data).unwrap_or_else(|_| data.to_owned()),
-            size_limit: server.size_limit(),
+            retention: retention_summary(&server.config_in_force()),
             followed_files: None,
             first_admin: server.first_admin(),
             is_default: false,
@@ -118,10 +119,8 @@ impl Greeting {
         ];
         lines.extend(self.other_ports.iter().map(|(name, address)| format!("  {name:<11} {address}")));
         lines.push(format!("  data        {}", self.data.display()));
-        if let Some(limit) = self.size_limit {
-            lines.push(format!(
-                "  retention   up to {limit}, then the oldest days are deleted; see Server → Retention"
-            ));
+        if let Some(retention) = &self.retention {
+            lines.push(format!("  retention   {retention}; see Server → Retention"));
         }
         lines.extend(build_warning().map(|warning| format!("  build       {}", colors.warning(warning))));
         let queries: &[&str] = match &self.followed_files {
@@ -157,6 +156,21 @@ impl Greeting {
 /// Prints `text`. Write errors are ignored, so that the server keeps running if standard output is closed.
 fn print(text: &str) {
     let _ = std::io::stdout().write_all(text.replace(output::escape(), "\x1b").as_bytes());
+}
+
+/// One line about the periods and the size limit in `config`. `None` if it has neither.
+fn retention_summary(config: &Config) -> Option<String> {
+    let [logs, metrics, traces] = Signal::ALL.map(|signal| server::retention_text(config, signal));
+    let mut parts = Vec::new();
+    if logs != metrics || logs != traces {
+        parts.push(format!("logs {logs}; metrics {metrics}; traces {traces}"));
+    } else if logs != "forever" {
+        parts.push(logs);
+    }
+    if let Some(limit) = config.retention.total.filter(|size| size.0 > 0) {
+        parts.push(format!("up to {limit}, then the oldest days are deleted"));
+    }
+    (!parts.is_empty()).then(|| parts.join("; "))
 }
 
 /// One line about the log files that the demo follows.

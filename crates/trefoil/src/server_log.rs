@@ -97,13 +97,21 @@ impl LogfmtLine {
     fn add(&mut self, name: &str, value: &str) {
         let name = if name == "message" { "msg" } else { name };
         // Libraries put whole URLs into their errors, so no caller can be trusted to mask them.
-        let value: &str = if value.contains("://") { &base::masked::urls(value) } else { value };
+        let value: &str = if value.contains("://") { &masked(name, value) } else { value };
         let needs_quotes = value.is_empty() || value.contains([' ', '=', '"', '\n', '\t', '\\']);
         let _ = if needs_quotes {
             write!(self.0, " {name}={}", model::labels::GoQuoted(value))
         } else {
             write!(self.0, " {name}={value}")
         };
+    }
+}
+
+/// Masks the URLs in `value`. The query of the field `manual` stays, because it is a section that this program has named.
+fn masked(name: &str, value: &str) -> String {
+    match value.rsplit_once("?page=").filter(|_| name == "manual") {
+        Some((address, section)) => format!("{}?page={section}", base::masked::urls(address)),
+        None => base::masked::urls(value),
     }
 }
 
@@ -114,5 +122,15 @@ impl Visit for LogfmtLine {
 
     fn record_debug(&mut self, field: &Field, value: &dyn std::fmt::Debug) {
         self.add(field.name(), &format!("{value:?}"));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn only_a_link_to_the_manual_keeps_its_page() {
+        let link = "http://me:hush@host/ui/manual?page=guide/a#b";
+        assert_eq!(super::masked("manual", link), "http://xxxxx@host/ui/manual?page=guide/a#b");
+        assert_eq!(super::masked("url", link), "http://xxxxx@host/ui/manual?page=xxxxx#b");
     }
 }

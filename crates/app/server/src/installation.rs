@@ -337,11 +337,11 @@ impl Installation {
         }
     }
 
-    /// Logs how the server runs, and records it in the data directory.
-    pub(crate) fn record(&self, config: &Config) {
+    /// Logs how the server runs, and records it. `in_force` is `config` with the stored retention, if that applies.
+    pub(crate) fn log_and_record(&self, config: &Config, in_force: &Config) {
         let last_run = self.last_run(config);
         let [logs_retention, metrics_retention, traces_retention] =
-            Signal::ALL.map(|signal| retention_text(config, signal));
+            Signal::ALL.map(|signal| retention_text(in_force, signal));
         let path = &PathBuf::from(&config.common.path_prefix);
         tracing::info!(
             config_file = last_run.config_file,
@@ -350,8 +350,16 @@ impl Installation {
             logs_retention,
             metrics_retention,
             traces_retention,
+            total_limit = in_force.retention.total.filter(|size| size.0 > 0).map(|size| size.to_string()),
             "configuration loaded"
         );
+        self.record(config);
+    }
+
+    /// Records in the data directory how the server runs.
+    fn record(&self, config: &Config) {
+        let last_run = self.last_run(config);
+        let path = &PathBuf::from(&config.common.path_prefix);
         // The next container may lack a file that is mounted over the image's, and must then find that of the setup.
         if let Some(file) = last_run.config_file.as_deref().map(Path::new)
             && Some(file) != default_file().as_deref()

@@ -65,5 +65,5 @@ pub use lifecycle::RELOADED_KEYS;
 pub use process::{RunningServer, ServerOptions, start};
 pub use runtime_limits::RuntimeLimits;
 pub use stop_signal::{StopSignals, stop_signal};
-pub use stored_retention::with_stored_retention;
+pub use stored_retention::{waits_for_confirmation, with_stored_retention};
 pub use stores::StartupProgress;

@@ -259,7 +259,7 @@ impl Reloader {
         let files = rule_files(&loaded);
         parts.rule_files.send_replace(files.clone());
         parts.alert_labels.set(&config.ruler.external_labels);
-        installation.record_reload(&running, &config);
+        installation.record_reload(&running, &config, &parts.limits.config());
         parts.config.send_replace(config);
         for warning in warnings {
             tracing::warn!(%warning, "configuration key is not used");

@@ -101,7 +101,7 @@ async fn start_all(options: ServerOptions) -> Result<RunningServer> {
     let stores = Stores::open(&shared).await?;
     // Record the run only now: the stores have locked the directory, so a second server started there by
     // mistake cannot overwrite the record.
-    installation.record(&config);
+    installation.log_and_record(&config, &limits.config());
     crate::storage::warn_of_volatile_directories(&config, &bucket, &registry);
     node.check_disk(&stores).await;
     let time = node.keep_time(timekeeper, &stores);
@@ -189,9 +189,9 @@ impl RunningServer {
         &self.data
     }
 
-    /// The limit on the size of all stored data, if there is one.
-    pub fn size_limit(&self) -> Option<base::unit::ByteSize> {
-        self.services.size_limit()
+    /// The configuration with the retention in force, which may be the stored one.
+    pub fn config_in_force(&self) -> Arc<Config> {
+        self.services.config_in_force()
     }
 
     /// Follows the start of the stores.

@@ -137,9 +137,9 @@ impl RunningServices {
         let _ = tokio::time::timeout(LAST_COUNTS_TIMEOUT, self.span_metrics.finish()).await;
     }
 
-    /// The limit on the size of all stored data, if there is one.
-    pub fn size_limit(&self) -> Option<base::unit::ByteSize> {
-        self.reloaded.limits.size_limit()
+    /// The configuration with the retention in force, which may be the stored one.
+    pub fn config_in_force(&self) -> Arc<Config> {
+        self.reloaded.limits.config()
     }
 
     /// Ends all services. The stores must still accept their last samples.

@@ -10,7 +10,7 @@ use base::disk::DiskSpace;
 use base::metrics::Registry;
 use base::{Error, ErrorKind, Result, Warning, Warnings};
 use bucket::Bucket;
-use cluster::installation::{Description, InstallationRecord, Standing};
+use cluster::installation::{Description, DiskNote, InstallationRecord, Standing};
 use config::Config;
 use migrate::{LoadedConfig, Product};
 use serde::Deserialize as _;
@@ -220,6 +220,23 @@ pub async fn with_stored_retention(loaded: &LoadedConfig, bucket: &Bucket) -> Re
     let revision = InstallationRecord::open(bucket).await.refresh().await?;
     let setting = setting_in(&revision.description, bucket.local_directory().is_some());
     Ok(setting.map_or_else(|| loaded.config.clone(), |setting| setting.applied_to(&loaded.config)))
+}
+
+/// Whether the server with `limits` is a guest on `bucket`, and would delete more as an owner. It is `false` if the
+/// data directory has no note, as on another host.
+///
+/// # Errors
+/// Errors of the bucket.
+pub async fn waits_for_confirmation(limits: &RuntimeLimits, bucket: &Bucket) -> Result<bool> {
+    let note = DiskNote::read(Path::new(&limits.config().common.path_prefix));
+    let Some(owned) = note.and_then(|note| note.owned) else { return Ok(false) };
+    let revision = InstallationRecord::open(bucket).await.refresh().await?;
+    let description = &revision.description;
+    let is_guest = !description.id.is_empty() && !owned.contains(&description.id);
+    let in_force = get(description, IN_FORCE).cloned().unwrap_or_else(|| retention_of_members(description));
+    let in_bucket = RetentionSettings::deserialize(&in_force).unwrap_or_default();
+    let own = limits.watch_retention().borrow().clone();
+    Ok(is_guest && in_bucket.holds_back(&own))
 }
 
 /// The setting that the storage in `directory` has, as it applies in an object store.

@@ -64,7 +64,7 @@ const RETRY_PAUSE: Duration = Duration::from_secs(1);
 const SHED_SHARE: f64 = 0.9;
 /// Bytes by which the outbox may exceed its size while sources stop.
 const OVERDRAFT_BYTES: u64 = 64 << 20;
-/// Sources count as waiting for this long after the outbox last had no room.
+/// Sources count as waiting for this long after the outbox last had no room, unless half of it is free.
 const WAIT_REPORT_TIME: Duration = Duration::from_secs(30);
 
 /// The warning in the log, the status and the report to servers.
@@ -340,10 +340,11 @@ impl Outbox {
         })
     }
 
-    /// Says that sources have recently had to wait for room; `None` if they have not.
+    /// Says that sources have recently had to wait for room; `None` if they have not, or if there is room again.
     pub fn warning(&self) -> Option<String> {
         let has_waited = self.state.lock().waited_at.is_some_and(|at| at.elapsed() < WAIT_REPORT_TIME);
-        has_waited.then(|| SOURCES_WAIT.to_owned())
+        let has_room = self.bytes() < self.options.bytes_max / 2;
+        (has_waited && !has_room).then(|| SOURCES_WAIT.to_owned())
     }
 
     /// Lets a full outbox grow a little further, or ends that. A source stops only when its last data is stored, so a reload

@@ -31,7 +31,8 @@ async fn preview(options: &RetentionOptions) -> Result<()> {
     let config = server::with_stored_retention(&loaded, &bucket).await?;
     // Old rows that were just imported are in no block yet.
     let flushed = flush_installation(&bucket, &ConnectionOptions::default(), &config).await;
-    let limits = RuntimeLimits::open(&config)?.by_tenant();
+    let runtime_limits = RuntimeLimits::open(&config)?;
+    let limits = runtime_limits.by_tenant();
     let parse_selector = query::parse_row_selector;
     let now_ns = Clock::System.now_ns();
     let pins = pins::PinStore::new(Documents::open(&bucket, StateKind::Pins));
@@ -57,6 +58,12 @@ async fn preview(options: &RetentionOptions) -> Result<()> {
         println!("no data in {} is older than its retention period or beyond a size limit", bucket.address());
     } else {
         print_table(&["tenant", "signal", "entries", "text", "oldest", "newest"], rows);
+    }
+    if server::waits_for_confirmation(&runtime_limits, &bucket).await? {
+        eprintln!(
+            "this server has a new disk, so deletions beyond the retention that its bucket has stored wait for \
+             `trefoil cluster confirm-loss --retention`"
+        );
     }
     if let Err(error) = flushed {
         eprintln!(

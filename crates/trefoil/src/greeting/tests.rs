@@ -1,5 +1,6 @@
 use super::*;
 use crate::args::{Args, Command};
+use base::unit::{ByteSize, DAY_NS, Period};
 use clap::Parser;
 
 fn greeting(files: Option<Vec<PathBuf>>) -> Greeting {
@@ -7,7 +8,7 @@ fn greeting(files: Option<Vec<PathBuf>>) -> Greeting {
         url: "http://127.0.0.1:3200".to_owned(),
         other_ports: vec![("otlp-grpc", ([127, 0, 0, 1], 4317).into())],
         data: "/data".into(),
-        size_limit: Some(ByteSize(40 << 30)),
+        retention: Some("30d".to_owned()),
         followed_files: files,
         first_admin: None,
         is_default: false,
@@ -48,4 +49,15 @@ fn the_way_to_an_administrator_is_a_link_or_a_valid_command() {
     let args = Args::try_parse_from(command.split_whitespace()).unwrap();
     assert!(matches!(args.command, Some(Command::People(_))), "{command}");
     assert!(with_link.contains(command.trim()), "{with_link}");
+}
+
+#[test]
+fn the_retention_has_its_periods_and_its_size() {
+    let mut config = Config::default();
+    assert_eq!(retention_summary(&config), None);
+    config.compactor.retention_enabled = true;
+    config.retention.total = Some(ByteSize(40 << 30));
+    config.limits_config.retention_period = Period(30 * DAY_NS);
+    let text = retention_summary(&config).unwrap();
+    assert!(text.contains("30d") && text.contains("; up to 40GB"), "{text}");
 }

@@ -96,7 +96,9 @@ fn limit_warning(limit: ByteSize, left_ns: i64) -> DiskWarning {
     };
     DiskWarning {
         problem: format!("The stored data {state}, beyond which the oldest days are deleted."),
-        fix: "Store this or another retention on the page Server → Retention, or with `trefoil retention set`. That ends the warning."
+        // The status shows the fix without the problem.
+        fix: "The default limit on the data's size applies, whatever the disk has free. Store that limit or another retention on the \
+              page Server → Retention, or with `trefoil retention set`. That ends the warning."
             .to_owned(),
     }
 }

@@ -65,11 +65,11 @@ impl DefaultRetention {
 
 impl Installation {
     /// Records that a reload has replaced `old` by `new`. From then on, the default retention is the one that a restart would choose.
-    pub(crate) fn record_reload(&mut self, old: &Config, new: &Config) {
+    pub(crate) fn record_reload(&mut self, old: &Config, new: &Config, in_force: &Config) {
         if keep_the_same(old, new) {
             return;
         }
-        self.record(new);
+        self.log_and_record(new, in_force);
         let usage = DirectoryUse::Recorded { last_run: self.last_run(new), started: None };
         self.default_retention = DefaultRetention::of(&self.source, self.product, &usage);
     }

@@ -17,3 +17,21 @@ async fn a_server_takes_its_retention_to_a_bucket_without_the_limit_of_its_disk(
         assert_eq!(moved.value.total, proposed.total);
     }
 }
+
+#[tokio::test]
+async fn only_a_guest_with_a_shorter_retention_waits_for_a_confirmation() {
+    let storage = tempfile::tempdir().unwrap();
+    let bucket = store::folder_bucket(storage.path()).unwrap();
+    let record = InstallationRecord::open(&bucket).await;
+    record.change(&|description| description.id = "ours".to_owned()).await.unwrap();
+    let data = tempfile::tempdir().unwrap();
+    let mut config = Config::default();
+    config.common.path_prefix = data.path().display().to_string();
+    config.compactor.retention_enabled = true;
+    for (owned, days, waits) in [("other", 1, true), ("other", 0, false), ("ours", 1, false)] {
+        DiskNote { owned: Some(vec![owned.to_owned()]), ..DiskNote::default() }.write(data.path()).unwrap();
+        config.limits_config.retention_period = base::unit::Period(days * base::unit::DAY_NS);
+        let limits = RuntimeLimits::open(&config).unwrap();
+        assert_eq!(waits_for_confirmation(&limits, &bucket).await.unwrap(), waits, "{owned}, {days} days");
+    }
+}
