@@ -112,7 +112,7 @@ impl Senders {
             metrics.push(metric(name, kind, temporality, &vec![valid; 1 + random.index(2)]));
             if random.below(5) == 0 {
                 let many = Value::from_iter(
-                    (0..40).map(|at| json!({"key": format!("k{at}"), "value": {"intValue": 1}})),
+                    (0..300).map(|at| json!({"key": format!("k{at}"), "value": {"intValue": 1}})),
                 );
                 let faults = [(attributes(&[("", "a")]), CUMULATIVE), (many, CUMULATIVE), (json!([]), 0)];
                 let (own, temporality) = faults[random.index(faults.len())].clone();
