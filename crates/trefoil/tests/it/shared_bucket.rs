@@ -104,7 +104,6 @@ async fn old_line_count(server: &Server) -> usize {
 async fn a_new_disk_deletes_by_its_own_retention_only_after_a_confirmation() {
     let bucket = tempfile::tempdir().unwrap();
     let mut production = single_server("production", bucket.path());
-    production.change_config(|config| config["limits_config"]["reject_old_samples"] = json!(false));
     production.start().await;
     let time = (now_ns() - 5 * DAY_NS).to_string();
     production.push(&json!({"streams": [{"stream": {"app": "shop"}, "values": [[time, "old"]]}]})).await;
@@ -112,10 +111,7 @@ async fn a_new_disk_deletes_by_its_own_retention_only_after_a_confirmation() {
     production.terminate().await;
 
     let mut staging = single_server("staging", bucket.path());
-    staging.change_config(|config| {
-        config["compactor"] = json!({"retention_enabled": true, "compaction_interval": "1s"});
-        config["limits_config"]["retention_period"] = json!("1d");
-    });
+    staging.add_config("retention: 1d\ncompactor: {compaction_interval: 1s}\n");
     // At the second start, the disk is no longer empty.
     for _ in 0..2 {
         staging.start().await;

@@ -69,7 +69,10 @@ serviceAliases:
 config:
   common: {storage: {s3: {s3forcepathstyle: false, insecure: false}}}
   compactor: {retention_enabled: true}
-  limits_config: {retention_period: 744h, ingestion_rate_mb: 20, ingestion_burst_size_mb: 40, query_timeout: 300s}
+  limits_config: {
+    retention_period: 744h, ingestion_rate_mb: 20, ingestion_burst_size_mb: 40, query_timeout: 300s, max_line_size: 256KB,
+    max_label_names_per_series: 15, max_structured_metadata_entries_count: 128, reject_old_samples_max_age: 1w
+  }
   trefoil: {anonymous_permissions: [loki]}
 "#,
     );

@@ -290,6 +290,8 @@ fn limits_of_the_ruler_and_the_alertmanager_arrive() {
     let of_mimir = Limits {
         otel_prometheus_translation_enabled: true,
         otel_created_timestamp_zero_ingestion_enabled: false,
+        max_label_names_per_metric_series: 30,
+        max_label_names_per_info_series: 80,
         ..expected.clone()
     };
     for (text, expected) in

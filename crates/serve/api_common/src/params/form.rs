@@ -2,12 +2,18 @@
 
 use crate::error::{HttpError, HttpResult};
 
+/// Maximum number of parameters. A short one takes twenty times its text in memory.
+const PAIRS_MAX: usize = 10_000;
+
 /// Appends the names and values in `text` to `pairs`.
 ///
 /// # Errors
-/// 400 for an invalid escape, or a semicolon as separator.
+/// 400 for an invalid escape, a semicolon as separator, or too many parameters.
 pub fn decode(text: &[u8], pairs: &mut Vec<(String, String)>) -> HttpResult<()> {
     for part in text.split(|byte| *byte == b'&').filter(|part| !part.is_empty()) {
+        if pairs.len() >= PAIRS_MAX {
+            return Err(HttpError::bad_request(format!("the request has more than {PAIRS_MAX} parameters")));
+        }
         if part.contains(&b';') {
             return Err(HttpError::bad_request("invalid semicolon separator in query"));
         }

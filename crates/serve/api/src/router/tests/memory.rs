@@ -8,6 +8,7 @@ use super::{Effect, Row, rows};
 use base::unit::SECOND_NS;
 use http::{Method, Request, header};
 use serde_json::{Value, json};
+use std::collections::BTreeSet;
 use std::time::Duration;
 use testkit::allocations::{CountingAllocator, PeakMeter, is_alone};
 
@@ -103,6 +104,19 @@ async fn push_services(server: &TestServer) {
     }
 }
 
+/// The rows of the table, without those that repeat another one below a prefix.
+fn distinct_rows(server: &TestServer) -> Vec<Row> {
+    let mut rows = rows(&server.context);
+    let paths = BTreeSet::from_iter(rows.iter().map(|row| row.path.clone()));
+    let is_alias = |path: &str| {
+        let of_loki = path.strip_prefix("/loki").filter(|rest| rest.starts_with("/loki/"));
+        let rest = of_loki.or(path.strip_prefix("/prometheus")).or(path.strip_prefix("/mimir"));
+        rest.is_some_and(|rest| paths.contains(rest))
+    };
+    rows.retain(|row| !is_alias(&row.path));
+    rows
+}
+
 async fn measure(server: &TestServer, row: &Row, path: &str, sent: &Payload) -> Measurement {
     let request = Request::builder().method(&row.method).uri(escaped(path));
     let request = request.header(header::CONTENT_TYPE, sent.content_type);
@@ -127,7 +141,7 @@ async fn endpoints_allocate_little_more_than_they_lease() {
     let data = DataSet { teams: &["shop"], partner: "post", email: "buyer@first.test", card: "k1111" };
     let server = TestServer::start(data).await;
     push_services(&server).await;
-    let mut rows = rows(&server.context);
+    let mut rows = distinct_rows(&server);
     // Reads come before anything changes their data, and calls that can stop the server come last.
     rows.sort_by_key(|row| (row.effect != Effect::Reads, matches!(row.effect, Effect::Operates(_))));
     let bodies = bodies_of_tiny_items();
@@ -148,6 +162,8 @@ async fn endpoints_allocate_little_more_than_they_lease() {
             }
         }
     }
+    // These start the work of the stores, which has budgets of its own.
+    measured.retain(|one| !one.request.contains(" /flush") && !one.request.contains(" /compact "));
     measured.sort_by(|one, other| other.ratio().total_cmp(&one.ratio()));
     println!("ratio, allocated KiB, leased KiB, status, request");
     for one in &measured {
