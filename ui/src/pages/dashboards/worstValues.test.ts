@@ -1,6 +1,9 @@
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import type { Labels, MatrixEntry } from '../../api/series'
 import { withExtremes } from './worstValues'
+
+vi.mock('../../api/gridSeries', () => ({}))
+vi.mock('../../api/prometheus', () => ({}))
 
 const entry = (metric: Labels, values: number[]): MatrixEntry => ({
   metric,
