@@ -220,7 +220,7 @@ pub const STEPS: &[Step] = &[
         name: TESTS,
         command: "cargo x test --slow",
         needs: &["test-programs"],
-        timeout_seconds: 40 * MINUTE,
+        timeout_seconds: 60 * MINUTE,
         ..BUSY_SUITE
     },
 ];
