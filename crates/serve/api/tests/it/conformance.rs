@@ -53,6 +53,10 @@ const EXCEPTIONS: &[Exception] = &[
             "f7fc71134733",
         ],
     },
+    Exception {
+        reason: "attributes that get one name are all kept, with a suffix, whereas Loki keeps one of them",
+        cases: &["51cd35273e37"],
+    },
     Exception { reason: "there are no schema periods, so the time 0 is accepted", cases: &["66a27f8952e9"] },
     Exception {
         reason: "lines out of order are accepted",
