@@ -213,6 +213,7 @@ impl QueryRequest {
         let stores = PerSignal::new(|signal| self.store(signal));
         Stores::new(stores, self.resources.pool.clone(), self.context.clock().clone())
             .reporting_to(self.missing.completeness())
+            .accepting_part(self.params.get("partial") == "true")
             .with_notes(self.notes.sink())
     }
 

@@ -7,17 +7,18 @@
 //! - For tables and metrics, `report_distant_traces` only warns.
 //!
 //! If too many traces reach the join, the tested ones are only a sample, which serves to detect missed
-//! traces.
+//! traces. A match in the sample that the result lacks proves that the result is cut, and fails the query.
 
 use super::Stores;
 use base::unit::HOUR_NS;
-use base::{ErrorKind, Result};
+use base::{Error, ErrorKind, Result};
 use logql::parse::ast::LogExpr;
 use logql::run::limits::clip_to_lookback;
 use model::TimeRange;
 use model::filter::KeySet;
 use model::span::TraceId;
 use query_shared::join::{Join, JoinScope, Keys, TestedTraces};
+use std::collections::BTreeMap;
 use traceql::parse::ast::Pipeline;
 use traceql::run::{Extents, NoteLevel, Side};
 
@@ -35,7 +36,7 @@ impl Stores {
         scope: &JoinScope<'_>,
     ) -> Result<Keys> {
         let engine = self.traces_within(scope);
-        let mut sampled = Vec::new();
+        let mut sampled: Vec<TraceId> = Vec::new();
         if let Some(tested) = tested
             && let Some(exact) = engine.matching_traces(spans.clone(), near, &tested.ids, scope).await?
         {
@@ -51,7 +52,14 @@ impl Stores {
         }
         let keys =
             engine.trace_keys(spans, (near, Side::both(range, join.query.range(range))), scope).await?;
-        self.report_missed(join, &keys, sampled, scope)?;
+        let missed: KeySet = sampled.into_iter().filter(|id| !keys.contains_id(*id)).collect();
+        if !missed.is_empty() {
+            // A trace within the margin was evaluated as a whole. If it no longer matches, more of its spans have arrived meanwhile.
+            let (extents, _lease) = engine.extents(missed, scope).await?;
+            let distant = distant_traces(extents, near);
+            self.require_matches(&keys, &distant)?;
+            self.report_missed(join, &keys, distant, scope)?;
+        }
         Ok(keys)
     }
 
@@ -102,6 +110,7 @@ impl Stores {
         if !tested.is_sample {
             keys = keys.with_ids(found.iter().copied())?;
         }
+        self.require_matches(&keys, &found)?;
         self.report_missed(join, &keys, [found, unread].concat(), scope)?;
         Ok(keys)
     }
@@ -117,9 +126,7 @@ impl Stores {
         keys: &Keys,
     ) -> Result<()> {
         let (extents, _lease) = self.extents_of_unmatched(tested, keys, scope).await?;
-        let near = join.query.range(range);
-        let distant = extents.into_iter().filter(|(_, extent)| near.hull(*extent) != near);
-        self.report_missed(join, keys, distant.map(|(id, _)| id).collect(), scope)
+        self.report_missed(join, keys, distant_traces(extents, join.query.range(range)), scope)
     }
 
     /// Returns the time extents of the `tested` traces that are not in `keys`. Adds a note if the extents cannot show how far the traces
@@ -158,6 +165,21 @@ impl Stores {
         (self.notes)(NoteLevel::Info, &text);
     }
 
+    /// Fails if `keys` lacks one of the traces `matches`, unless the client has asked for a part.
+    fn require_matches(&self, keys: &Keys, matches: &[TraceId]) -> Result<()> {
+        if self.accepts_part {
+            return Ok(());
+        }
+        let Some(id) = matches.iter().filter(|id| !keys.contains_id(**id)).min() else { return Ok(()) };
+        Err(Error::limit(format!(
+            "trace {:032x} matches over five minutes outside the time range, and more than {} traces reach the join, which \
+             are too many to follow; choose a range that contains the traces, filter more of them out before the join, \
+             or accept an incomplete answer with partial=true",
+            u128::from_be_bytes(*id),
+            TestedTraces::LEN_MAX,
+        )))
+    }
+
     /// Warns if `keys` lacks one of the traces `ids`, which match or may match.
     fn report_missed(
         &self,
@@ -181,4 +203,9 @@ impl Stores {
         }
         Ok(())
     }
+}
+
+/// Returns the traces whose extents reach beyond `near`.
+fn distant_traces(extents: BTreeMap<TraceId, TimeRange>, near: TimeRange) -> Vec<TraceId> {
+    extents.into_iter().filter(|(_, extent)| near.hull(*extent) != near).map(|(id, _)| id).collect()
 }
