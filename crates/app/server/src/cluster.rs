@@ -196,7 +196,8 @@ impl ClusterNode {
         bucket.guard_mount(config);
         let record = InstallationRecord::open(bucket).await;
         let label = &config.memberlist.cluster_label;
-        let claim = SingleServerClaim::open(bucket, &members, label, disk, record.clone()).await?;
+        let refusal = crate::storage::refusal_if_empty(config, bucket);
+        let claim = SingleServerClaim::open(bucket, &members, label, disk, record.clone(), refusal).await?;
         let node = Self::new(config, bucket, registry, members, record, Arc::new(NoTransport));
         find_lost(&node.disks, &node.members).await;
         watch_other_servers(bucket, &node.members, OtherServers::None);

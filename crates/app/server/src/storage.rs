@@ -94,25 +94,31 @@ pub async fn open_bucket(
     Ok((bucket, bucket_move))
 }
 
-/// Rejects an empty bucket that replaces one in which this server has stored blocks, because the data could
-/// not be moved to it afterwards. A cluster node is exempt, because the check of the installation's id
-/// rejects it. So is local storage, whose blocks are moved automatically.
+/// Rejects an empty bucket before it gets a local copy, so that a move can take over that of the earlier bucket.
 async fn refuse_empty_successor(config: &Config, bucket: &Bucket) -> Result<()> {
+    let Some(refusal) = refusal_if_empty(config, bucket) else { return Ok(()) };
+    // If the bucket does not answer, the server's claim makes this check when it does.
+    if bucket.unless_away(bucket.folders()).await.is_ok_and(|folders| folders.is_empty()) {
+        bail!(refusal);
+    }
+    Ok(())
+}
+
+/// Returns the reason to reject `bucket` if it is empty: it replaces one in which this server has stored
+/// blocks, and these could not be moved to it afterwards. A cluster node is exempt, because the check of the
+/// installation's id rejects it. So is local storage, whose blocks are moved automatically.
+pub fn refusal_if_empty(config: &Config, bucket: &Bucket) -> Option<String> {
     let is_exempt = config.is_cluster_node()
         || bucket.previous().is_some()
         || bucket.local_directory().is_some()
         || config.block_directory().is_dir();
-    let Some(copy) = bucket.earlier_local_copy(config).filter(|_| !is_exempt) else { return Ok(()) };
-    // A bucket that does not answer is compared with the earlier one later.
-    if bucket.unless_away(bucket.folders()).await.is_ok_and(|folders| folders.is_empty()) {
-        bail!(
-            "{} is empty, but this server has stored its data in another bucket or prefix; name that one in trefoil.previous_storage \
-             to move the data, or delete {} to begin without it",
-            bucket.address(),
-            copy.display()
-        );
-    }
-    Ok(())
+    let copy = bucket.earlier_local_copy(config).filter(|_| !is_exempt)?;
+    Some(format!(
+        "{} is empty, but this server has stored its data in another bucket or prefix; name that one in trefoil.previous_storage \
+         to move the data, or delete {} to begin without it",
+        bucket.address(),
+        copy.display()
+    ))
 }
 
 /// Waits briefly for the check of the bucket. The server starts even if the bucket does not respond; rows

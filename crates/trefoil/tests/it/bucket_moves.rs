@@ -1,6 +1,6 @@
 //! The move of a single server to a bucket. `deploy/tests/scenarios/move.py` moves a cluster between real stores.
 
-use crate::harness::{Server, run, trefoil, wait_for_text};
+use crate::harness::{Server, run, trefoil, wait_for, wait_for_text};
 use crate::idle_cost::object_store::ObjectStore;
 use serde_json::{Value, json};
 
@@ -76,6 +76,35 @@ async fn a_server_moves_and_refuses_each_bucket_that_would_lack_data() {
     std::fs::remove_dir_all(server.data()).unwrap();
     server.start().await;
     assert_eq!(server.lines_of(TENANT).await, all);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_empty_bucket_that_answers_late_is_refused_and_can_still_take_the_move() {
+    let old = ObjectStore::start().await;
+    let new = ObjectStore::start().await;
+    let old_storage = json!({"s3": old.settings("data")}).to_string();
+    let new_storage = json!({"s3": new.settings("data")}).to_string();
+    let mut server = Server::new("storage: STORAGE");
+    let template = std::fs::read_to_string(server.config()).unwrap();
+    server.write_config(&template.replace("STORAGE", &old_storage));
+    server.start().await;
+    server.push_as(TENANT, "before").await;
+    server.flush().await;
+    server.terminate().await;
+
+    server.write_config(&template.replace("STORAGE", &new_storage));
+    new.set_down(true);
+    server.start().await;
+    server.push_as(TENANT, "during the outage").await;
+    new.set_down(false);
+    wait_for("the server ends", async || server.has_ended()).await;
+    server.kill();
+    assert!(server.refusal().await.contains("name that one in trefoil.previous_storage"));
+
+    server.add_config(&format!("trefoil: {{previous_storage: {old_storage}}}\n"));
+    server.start().await;
+    wait_for_text("the move has ended", async || status(&server).await).await;
+    assert_eq!(server.lines_of(TENANT).await, ["before", "during the outage"]);
 }
 
 #[tokio::test(flavor = "multi_thread")]

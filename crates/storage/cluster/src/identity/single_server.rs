@@ -35,6 +35,7 @@ pub struct SingleServerClaim {
     label: String,
     disk: DiskFacts,
     record: Arc<InstallationRecord>,
+    refusal_if_empty: Option<String>,
     state: Mutex<State>,
 }
 
@@ -61,16 +62,17 @@ enum Admission {
 impl SingleServerClaim {
     /// Checks that this server, the only member in `members`, may start on `bucket`, and makes sure that the
     /// bucket has an id. `label` is `memberlist.cluster_label`. The server also starts when the bucket does
-    /// not answer.
+    /// not answer. `refusal_if_empty` is the reason to reject an empty bucket, if there is one.
     ///
     /// # Errors
-    /// [`ErrorKind::Conflict`] when another server or a cluster is running on the bucket.
+    /// [`ErrorKind::Conflict`] when another server or a cluster is running on the bucket, or when it must not be empty.
     pub fn open<'a>(
         bucket: &'a Bucket,
         members: &'a Members,
         label: &'a str,
         disk: DiskFacts,
         record: Arc<InstallationRecord>,
+        refusal_if_empty: Option<String>,
     ) -> BoxFuture<'a, Result<Arc<Self>>> {
         Box::pin(async move {
             let presence = Arc::new(Presence::of_single_server(bucket.clone(), members.clone()));
@@ -80,6 +82,7 @@ impl SingleServerClaim {
                 label: label.to_owned(),
                 disk,
                 record,
+                refusal_if_empty,
                 state: Mutex::default(),
             };
             if claim.admit().await? {
@@ -129,7 +132,7 @@ impl SingleServerClaim {
         is_settled && self.presence.conflict().is_none()
     }
 
-    /// Keeps the presence record and the id. Returns only when this process must stop, because another server was there first. Call it
+    /// Keeps the presence record and the id. Returns only when this process must stop, because the bucket is not its own. Call it
     /// when the data directory is locked, so that a second process in that directory leaves the record alone.
     pub fn run(&self) -> BoxFuture<'_, Error> {
         Box::pin(async move {
@@ -152,7 +155,7 @@ impl SingleServerClaim {
     }
 
     /// Runs one round: completes a pending admission, renews the presence record, and checks the id when that
-    /// is due. Fails if another server is found at admission, or if one that started earlier writes a record
+    /// is due. Fails if the admission does, or if a server that started earlier writes a record
     /// during the probation period.
     async fn round(&self) -> Result<()> {
         if self.state.lock().admission.is_none() && !self.admit().await? {
@@ -184,9 +187,16 @@ impl SingleServerClaim {
         Ok(())
     }
 
-    /// Checks that no other server is running on the bucket. Returns false if the bucket does not answer, so
-    /// that the check must be repeated.
+    /// Checks that the bucket is not empty by mistake, and that no other server is running on it. Returns
+    /// false if the bucket does not answer, so that the check must be repeated.
     async fn admit(&self) -> Result<bool> {
+        let bucket = self.presence.bucket();
+        if let Some(refusal) = &self.refusal_if_empty {
+            let Ok(folders) = bucket.unless_away(bucket.folders()).await else { return Ok(false) };
+            if folders.is_empty() {
+                return Err(Error::new(ErrorKind::Conflict, refusal.clone()));
+            }
+        }
         let Ok(listing) = self.presence.read().await else { return Ok(false) };
         let admission = match self.presence.find_running(&listing, &|_| true).await {
             Ok(Some(other)) => return Err(self.refusal(&other)),
@@ -194,7 +204,7 @@ impl SingleServerClaim {
             Ok(None) | Err(_) => Admission::Presumed,
         };
         self.state.lock().admission = Some(admission);
-        self.presence.bucket().end_search();
+        bucket.end_search();
         Ok(true)
     }
 

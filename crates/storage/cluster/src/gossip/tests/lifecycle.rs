@@ -115,7 +115,7 @@ impl World {
         let members = Members::new(Member::new("single", "", Vec::new()), Clock::System);
         let bucket = self.bucket.reconnect();
         let record = InstallationRecord::open(&bucket).await;
-        SingleServerClaim::open(&bucket, &members, "", DiskFacts::default(), record).await
+        SingleServerClaim::open(&bucket, &members, "", DiskFacts::default(), record, None).await
     }
 
     async fn id(&self) -> Bytes {

@@ -18,6 +18,11 @@ impl Drop for Server {
 
 /// Starts the server with this `number` on the disk `disk`.
 async fn start(bucket: &Bucket, number: u64, disk: &str) -> Result<Server> {
+    start_refusing(bucket, number, disk, None).await
+}
+
+/// Like [`start`], with the `refusal` of an empty bucket.
+async fn start_refusing(bucket: &Bucket, number: u64, disk: &str, refusal: Option<String>) -> Result<Server> {
     let own = Member {
         incarnation: number,
         disk: disk.into(),
@@ -25,7 +30,7 @@ async fn start(bucket: &Bucket, number: u64, disk: &str) -> Result<Server> {
     };
     let members = Members::new(own, Clock::System);
     let record = InstallationRecord::open(bucket).await;
-    let claim = SingleServerClaim::open(bucket, &members, "", DiskFacts::default(), record).await?;
+    let claim = SingleServerClaim::open(bucket, &members, "", DiskFacts::default(), record, refusal).await?;
     let kept = claim.clone();
     Ok(Server { claim, running: tokio::spawn(async move { kept.run().await }) })
 }
@@ -112,4 +117,21 @@ async fn a_server_starts_without_the_bucket() {
     bucket.set_connection(Connection::Works);
     sleep(Duration::from_secs(90)).await;
     assert!(server.claim.is_undisputed() && server.claim.installation_id().is_some());
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_late_bucket_that_must_have_data_is_refused_only_if_it_is_empty() {
+    for is_empty in [true, false] {
+        let bucket = Bucket::memory();
+        if !is_empty {
+            bucket.put("catalogue/1", "x".into()).await.unwrap();
+        }
+        let of_server = bucket.reconnect();
+        of_server.set_connection(Connection::Refuses);
+        let server = start_refusing(&of_server, 1, "a", Some("it is empty".to_owned())).await.unwrap();
+        of_server.set_connection(Connection::Works);
+        sleep(Duration::from_secs(90)).await;
+        assert_eq!(server.running.is_finished(), is_empty);
+        assert_eq!(bucket.list("cluster").await.unwrap().is_empty(), is_empty);
+    }
 }
