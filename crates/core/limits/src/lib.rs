@@ -133,8 +133,9 @@ limits! {
         max_label_names_per_series: usize = 0 => first,
         /// Maximum length of a label name in bytes.
         max_label_name_length: usize = 1024 => first,
-        /// Maximum length of a label value in bytes.
-        max_label_value_length: usize = 2048 => first,
+        /// Maximum length of a label value in bytes. With 0, a value above 2,048 bytes is shortened, or becomes structured metadata of a
+        /// log stream. It is 2,048 with a configuration file of Loki or Mimir.
+        max_label_value_length: usize = 0 => first,
         /// Reject log lines older than `reject_old_samples_max_age`.
         reject_old_samples: bool = true => first,
         /// Maximum age of a log line. Lines can arrive in any order. 0 accepts any time after 1970; with several tenants it stands for a

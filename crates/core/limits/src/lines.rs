@@ -1,4 +1,4 @@
-//! Limits of log lines whose defaults keep a line, and whose stated values reject it.
+//! Limits of log lines and labels whose defaults keep a row, and whose stated values reject it.
 
 use crate::Limits;
 use base::unit::{DAY_NS, Period};
@@ -10,6 +10,12 @@ const YEAR_NS: i64 = 365 * DAY_NS;
 
 /// Number of labels beyond which a stream is rejected although its surplus could become metadata.
 const MOVABLE_LABELS_MAX: usize = 256;
+
+/// Length of the longest value that is stored as a label, unless `max_label_value_length` is set.
+const STORED_VALUE_BYTES_MAX: usize = 2048;
+
+/// Length of a label value beyond which a stream is rejected although the label could become metadata.
+const MOVABLE_VALUE_BYTES_MAX: usize = 64 << 10;
 
 impl Limits {
     /// Makes the limits that a file or its overrides state reject lines, as in Loki. `is_set` says whether they have a key.
@@ -68,6 +74,21 @@ impl Limits {
         } else {
             self.max_label_names_per_series
         }
+    }
+
+    /// Whether a long label value is shortened or becomes structured metadata, instead of being rejected.
+    pub fn accepts_long_values(&self) -> bool {
+        self.max_label_value_length == 0
+    }
+
+    /// Length of the longest value that is stored as a label.
+    pub fn label_value_bytes_max(&self) -> usize {
+        if self.accepts_long_values() { STORED_VALUE_BYTES_MAX } else { self.max_label_value_length }
+    }
+
+    /// Length of a label value beyond which a log stream is rejected.
+    pub fn stream_value_bytes_max(&self) -> usize {
+        if self.accepts_long_values() { MOVABLE_VALUE_BYTES_MAX } else { self.max_label_value_length }
     }
 
     /// The selectors and names by which these limits treat stored log streams.

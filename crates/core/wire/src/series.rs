@@ -4,6 +4,7 @@
 //! decoding takes no more memory than the largest series.
 
 use model::sample::Histogram;
+use std::hash::Hasher as _;
 
 /// Label that holds the name of the metric.
 pub const METRIC_NAME: &[u8] = model::sample::METRIC_NAME.as_bytes();
@@ -14,6 +15,20 @@ pub const START_AGE_MAX_MS: i64 = 5 * 60_000;
 
 /// Name and value of a label. They may not be UTF-8; admission checks that.
 pub type Label<'a> = (&'a [u8], &'a [u8]);
+
+/// Shortens a label value that exceeds `bytes_max`. It then ends with `…` and a hash of the whole value, so that values stay distinct.
+/// Returns `None` if the value fits, or if the limit is too small for that suffix.
+pub fn shorten_value(value: &[u8], bytes_max: usize) -> Option<String> {
+    if value.len() <= bytes_max {
+        return None;
+    }
+    let mut hasher = fnv::FnvHasher::default();
+    hasher.write(value);
+    let mark = format!("…{:016x}", hasher.finish());
+    let room = bytes_max.checked_sub(mark.len())?;
+    let text = String::from_utf8_lossy(value);
+    Some([&text[..text.floor_char_boundary(room)], &mark].concat())
+}
 
 /// A series with the samples that a request has for it.
 #[derive(Clone, Debug, Default, PartialEq)]

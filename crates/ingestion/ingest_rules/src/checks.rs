@@ -65,10 +65,14 @@ pub fn labels(
             Some(false) => ("max_label_names_per_metric_series", limits.max_label_names_per_metric_series),
         },
     };
+    let value_bytes_max = match signal {
+        Signal::Line => limits.stream_value_bytes_max(),
+        Signal::Sample | Signal::Span => limits.label_value_bytes_max(),
+    };
     let bounds = [
         ("the number of labels", setting, count_max),
         ("the length of a label name", "max_label_name_length", limits.max_label_name_length),
-        ("the length of a label value", "max_label_value_length", limits.max_label_value_length),
+        ("the length of a label value", "max_label_value_length", value_bytes_max),
     ];
     for (at, (size, (subject, setting, limit))) in measures.sizes.into_iter().zip(bounds).enumerate() {
         if size > limit && size > LabelMeasures::new(signal, old).sizes[at] {

@@ -434,6 +434,51 @@ impl<'a> SampleAdmission<'a> {
         }
         Ok(())
     }
+
+    /// Checks `labels`, and adds the rows of `series` under them.
+    fn add_series(&mut self, labels: &SeriesLabels<'_, '_>, series: &Series<'_>) -> Result<(), WireError> {
+        let mut bytes = std::mem::take(&mut self.labels);
+        bytes.clear();
+        labels.write(&mut bytes);
+        // Nearly all labels are ASCII, and checking the whole buffer at once is faster than checking each label.
+        let checked = labels.check(self.limits, bytes.is_ascii());
+        self.labels = bytes;
+        let passes = |test: RepairTest<'_>| {
+            labels.check_pairs(false).is_ok() && test(LabelsRef::from_canonical(&self.labels))
+        };
+        if let Err((reason, text)) = checked
+            && !self.is_repaired.is_some_and(passes)
+        {
+            // Values are shortened only now, so that an ingest rule that repairs the series sees them whole.
+            if let Some(short) = labels.shorten(self.limits) {
+                let pairs = Vec::from_iter(short.iter().map(|(name, value)| (*name, &**value)));
+                return self.add_series(&SeriesLabels::new(&pairs), series);
+            }
+            let samples = series.floats.len() + series.histograms.len();
+            self.rejections.add(reason, samples as u64, || text);
+            return Ok(());
+        }
+        if series.is_empty() && self.rejects_empty_series {
+            self.rejections.add(SampleRejectReason::Empty, 0, || {
+                format!("series {labels} has no sample and no histogram")
+            });
+            return Ok(());
+        }
+        let bytes = std::mem::take(&mut self.labels);
+        let hash = fingerprint(&bytes);
+        self.reserve(bytes.len())?;
+        let admitted = self.admitted.samples;
+        self.floats(labels, hash, series)?;
+        if self.admitted.samples > admitted && !series.is_delta {
+            // Add a 0 at the counter's start time, so that a first sample of 5 counts as an increase of 5.
+            series.starts_ms.iter().try_for_each(|start_ms| self.zero(hash, *start_ms))?;
+        }
+        self.histograms(labels, hash, series)?;
+        self.exemplars(labels, &series.exemplars)?;
+        self.batch.end_stream_with_fingerprint(LabelsRef::from_canonical(&bytes), hash);
+        self.labels = bytes;
+        Ok(())
+    }
 }
 
 impl SeriesVisitor for SampleAdmission<'_> {
@@ -457,41 +502,7 @@ impl SeriesVisitor for SampleAdmission<'_> {
                 return Ok(());
             }
         }
-        let mut bytes = std::mem::take(&mut self.labels);
-        bytes.clear();
-        labels.write(&mut bytes);
-        // Nearly all labels are ASCII, and checking the whole buffer at once is faster than checking each label.
-        let checked = labels.check(self.limits, bytes.is_ascii());
-        self.labels = bytes;
-        let passes = |test: RepairTest<'_>| {
-            labels.check_pairs(false).is_ok() && test(LabelsRef::from_canonical(&self.labels))
-        };
-        if let Err((reason, text)) = checked
-            && !self.is_repaired.is_some_and(passes)
-        {
-            self.rejections.add(reason, samples + histograms, || text);
-            return Ok(());
-        }
-        if series.is_empty() && self.rejects_empty_series {
-            self.rejections.add(SampleRejectReason::Empty, 0, || {
-                format!("series {labels} has no sample and no histogram")
-            });
-            return Ok(());
-        }
-        let bytes = std::mem::take(&mut self.labels);
-        let hash = fingerprint(&bytes);
-        self.reserve(bytes.len())?;
-        let admitted = self.admitted.samples;
-        self.floats(&labels, hash, series)?;
-        if self.admitted.samples > admitted && !series.is_delta {
-            // Add a 0 at the counter's start time, so that a first sample of 5 counts as an increase of 5.
-            series.starts_ms.iter().try_for_each(|start_ms| self.zero(hash, *start_ms))?;
-        }
-        self.histograms(&labels, hash, series)?;
-        self.exemplars(&labels, &series.exemplars)?;
-        self.batch.end_stream_with_fingerprint(LabelsRef::from_canonical(&bytes), hash);
-        self.labels = bytes;
-        Ok(())
+        self.add_series(&labels, series)
     }
 
     #[inline]

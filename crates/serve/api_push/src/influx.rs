@@ -109,11 +109,11 @@ fn options(params: &Params, upload: &Upload) -> Result<Options, PushError> {
     let limits = &upload.limits;
     let database =
         params.all("db").chain(params.all("bucket")).find(|name| !name.is_empty()).unwrap_or_default();
-    if database.len() > limits.max_label_value_length {
+    if database.len() > limits.label_value_bytes_max() {
         return Err(PushError::bad_request(format!(
             "the name of the database has {} bytes, but max_label_value_length is {}; shorten it",
             database.len(),
-            limits.max_label_value_length
+            limits.label_value_bytes_max()
         )));
     }
     let stream_tags = params.all("_stream_fields").flat_map(|list| list.split(',')).map(str::trim);

@@ -71,7 +71,7 @@ config:
   compactor: {retention_enabled: true}
   limits_config: {
     retention_period: 744h, ingestion_rate_mb: 20, ingestion_burst_size_mb: 40, query_timeout: 300s, max_line_size: 256KB,
-    max_label_names_per_series: 15, max_structured_metadata_entries_count: 128, reject_old_samples_max_age: 1w
+    max_label_names_per_series: 15, max_label_value_length: 2048, max_structured_metadata_entries_count: 128, reject_old_samples_max_age: 1w
   }
   trefoil: {anonymous_permissions: [loki]}
 "#,
@@ -532,7 +532,8 @@ fn the_plain_sections_of_a_template_are_read() {
         values["config"],
         parse(
             "{limits_config: {retention_period: 9d, max_line_size: 256KB, max_label_names_per_series: 15, \
-             max_structured_metadata_entries_count: 128, reject_old_samples_max_age: 1w}, trefoil: {anonymous_permissions: [loki]}}"
+             max_label_value_length: 2048, max_structured_metadata_entries_count: 128, reject_old_samples_max_age: 1w}, \
+             trefoil: {anonymous_permissions: [loki]}}"
         )
     );
     assert_eq!((values.get("multiTenant"), ignored_keys(&effects)), (None, vec!["loki.config"]));

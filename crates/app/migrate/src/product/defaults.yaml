@@ -7,6 +7,7 @@ loki:
     limits_config:
       max_line_size: 256KB
       max_label_names_per_series: 15
+      max_label_value_length: 2048
       max_structured_metadata_entries_count: 128
       reject_old_samples_max_age: 1w
 mimir:
@@ -17,6 +18,7 @@ mimir:
       query_timeout: 2m
       max_label_names_per_metric_series: 30
       max_label_names_per_info_series: 80
+      max_label_value_length: 2048
       otel_prometheus_translation_enabled: true
       otel_created_timestamp_zero_ingestion_enabled: false
   # Mimir has no switch for retention, so the periods of single tenants always apply.

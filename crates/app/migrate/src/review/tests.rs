@@ -292,6 +292,7 @@ fn limits_of_the_ruler_and_the_alertmanager_arrive() {
         otel_created_timestamp_zero_ingestion_enabled: false,
         max_label_names_per_metric_series: 30,
         max_label_names_per_info_series: 80,
+        max_label_value_length: 2048,
         ..expected.clone()
     };
     for (text, expected) in

@@ -81,6 +81,15 @@ fn limits_of_lines_reject_only_if_a_file_states_or_implies_them() {
 }
 
 #[test]
+fn long_label_values_are_rejected_only_if_a_file_states_or_implies_a_limit() {
+    let accepts = |text| load_on_host(text, &[]).config.limits_config.accepts_long_values();
+    assert!(accepts("{}"));
+    for text in ["{schema_config: {}}", "{limits: {}}", "limits_config: {max_label_value_length: 2048}"] {
+        assert!(!accepts(text), "{text}");
+    }
+}
+
+#[test]
 fn files_of_mimir_and_tempo_imply_their_limits() {
     assert_eq!(load_on_host("{limits: {}}", &[]).config.limits_config.max_label_names_per_metric_series, 30);
     let tempo = load_on_host("{query_frontend: {}}", &[]).config.limits_config;

@@ -106,7 +106,7 @@ impl<'p> StreamLabels<'p> {
             if name.len() > limits.max_label_name_length {
                 return Err(self.error(LineRejectReason::LabelNameTooLong, "label name too long", name));
             }
-            if value.len() > limits.max_label_value_length {
+            if value.len() > limits.stream_value_bytes_max() {
                 return Err(self.error(LineRejectReason::LabelValueTooLong, "label value too long", value));
             }
             if name.as_ref() == previous {

@@ -1,4 +1,5 @@
-//! Stores the surplus labels of a log stream as structured metadata of its lines, unless `max_label_names_per_series` is set.
+//! Stores the surplus labels of a log stream as structured metadata of its lines, unless `max_label_names_per_series` is set. Labels
+//! with long values are surplus too, unless `max_label_value_length` is set. A long value that cannot move is shortened.
 //!
 //! This runs after the ingest rules, so that their selectors see all labels. Labels that the tenant's limits select by never move.
 //! Access selectors can be written after a line is stored, so the stream lists the moved names in [`SURPLUS_LABELS`], and `label_access`
@@ -7,11 +8,12 @@
 use crate::lines::labels::INTERNAL_LABELS;
 use limits::Limits;
 use model::{
-    Batch, BatchBuilder, DETECTED_LEVEL, LabelsBuilder, LabelsRef, RowRef, SURPLUS_LABELS, is_never_surplus,
-    varint,
+    Batch, BatchBuilder, DETECTED_LEVEL, Labels, LabelsBuilder, LabelsRef, RowRef, SURPLUS_LABELS,
+    is_never_surplus, varint,
 };
 use std::collections::BTreeMap;
 use wire::otlp::translate::SERVICE_NAME;
+use wire::series::shorten_value;
 
 /// Number of labels that a stream keeps besides `service_name`.
 const KEPT_MAX: usize = 15;
@@ -23,32 +25,32 @@ const COPIED_BYTES_MIN: u64 = 16 << 20;
 
 /// Returns `batch` with the surplus labels of its streams in the metadata of their lines. Streams and lines keep their positions.
 pub fn move_surplus_labels(batch: &Batch, limits: &Limits) -> Batch {
-    let may_move = batch.signal().has_detected_labels() && limits.moves_surplus_labels();
-    if !may_move || batch.streams().all(|stream| counted_labels(stream.labels) <= KEPT_MAX) {
+    let fits = |labels: LabelsRef<'_>| excess_count(labels, limits) == 0 && !has_long_value(labels, limits);
+    if !batch.signal().has_detected_labels() || batch.streams().all(|stream| fits(stream.labels)) {
         return batch.clone();
     }
     let mut room_bytes = COPIED_BYTES_MIN + COPIED_FACTOR * batch.bytes().len() as u64;
     let mut moved = BatchBuilder::new(batch.tenant().clone(), batch.signal(), batch.received_ns());
     let mut metadata = Vec::new();
     for stream in batch.streams() {
-        let surplus = surplus(stream.labels, limits);
+        let mut surplus = surplus(stream.labels, limits);
         let line_bytes: usize = surplus.iter().map(|(name, value)| name.len() + value.len()).sum();
         let copied_bytes = line_bytes as u64 * stream.row_count;
-        if surplus.is_empty() || copied_bytes > room_bytes {
+        match room_bytes.checked_sub(copied_bytes) {
+            Some(rest_bytes) => room_bytes = rest_bytes,
+            None => surplus.clear(),
+        }
+        if surplus.is_empty() && !has_long_value(stream.labels, limits) {
             moved.copy_stream(&stream);
             continue;
         }
-        room_bytes -= copied_bytes;
         for row in stream.rows() {
             metadata.clear();
             write_metadata(&mut metadata, &surplus, row.metadata);
             let metadata = LabelsRef::from_canonical(&metadata);
             moved.add_row(RowRef { ts_ns: row.ts_ns, body: row.body, metadata });
         }
-        let mut kept = LabelsBuilder::from(stream.labels);
-        kept.retain(|name| !surplus.contains_key(name));
-        kept.set(SURPLUS_LABELS, &Vec::from_iter(surplus.keys().copied()).join(","));
-        moved.end_stream(kept.build().as_ref());
+        moved.end_stream(kept_labels(stream.labels, &surplus, limits).as_ref());
     }
     moved.build().with_origin_of(batch)
 }
@@ -57,16 +59,53 @@ fn counted_labels(labels: LabelsRef<'_>) -> usize {
     labels.pairs().filter(|(name, _)| *name != SERVICE_NAME.as_bytes()).count()
 }
 
-/// The labels that move: the last by name of those that may. The choice depends only on the names, so a stream stays one stream.
-fn surplus<'a>(labels: LabelsRef<'a>, limits: &Limits) -> BTreeMap<&'a str, &'a str> {
+/// Number of labels that have to move because the stream has too many.
+fn excess_count(labels: LabelsRef<'_>, limits: &Limits) -> usize {
     let count = counted_labels(labels);
-    let is_final = INTERNAL_LABELS.into_iter().chain([SURPLUS_LABELS]).any(|name| labels.get(name).is_some());
-    if count <= KEPT_MAX || is_final {
+    // One more makes room for the list of their names.
+    if count > KEPT_MAX && limits.moves_surplus_labels() { count - KEPT_MAX + 1 } else { 0 }
+}
+
+fn is_long(value: &[u8], limits: &Limits) -> bool {
+    limits.accepts_long_values() && value.len() > limits.label_value_bytes_max()
+}
+
+fn is_internal(labels: LabelsRef<'_>) -> bool {
+    INTERNAL_LABELS.into_iter().any(|name| labels.get(name).is_some())
+}
+
+fn has_long_value(labels: LabelsRef<'_>, limits: &Limits) -> bool {
+    labels.pairs().any(|(_, value)| is_long(value, limits)) && !is_internal(labels)
+}
+
+/// The labels that move: of those that may, the last by name and those with long values. The choice depends only on the labels, so a
+/// stream stays one stream.
+fn surplus<'a>(labels: LabelsRef<'a>, limits: &Limits) -> BTreeMap<&'a str, &'a str> {
+    let excess_count = excess_count(labels, limits);
+    let fits = excess_count == 0 && !has_long_value(labels, limits);
+    let is_final = is_internal(labels) || labels.get(SURPLUS_LABELS).is_some();
+    if fits || is_final || !limits.allow_structured_metadata {
         return BTreeMap::new();
     }
     let movable = Vec::from_iter(labels.iter().filter(|(name, _)| may_move(name, limits)));
-    // One more makes room for the list of their names.
-    movable.into_iter().rev().take(count - KEPT_MAX + 1).collect()
+    let last = movable.iter().rev().take(excess_count);
+    let long = movable.iter().filter(|(_, value)| is_long(value.as_bytes(), limits));
+    last.chain(long).copied().collect()
+}
+
+/// The labels of the stored stream: `labels` without `surplus`, with the list of its names, and with long values shortened.
+fn kept_labels(labels: LabelsRef<'_>, surplus: &BTreeMap<&str, &str>, limits: &Limits) -> Labels {
+    let mut kept = LabelsBuilder::from(labels);
+    for (name, value) in labels.iter().filter(|(_, value)| is_long(value.as_bytes(), limits)) {
+        if let Some(short) = shorten_value(value.as_bytes(), limits.label_value_bytes_max()) {
+            kept.set(name, &short);
+        }
+    }
+    kept.retain(|name| !surplus.contains_key(name));
+    if !surplus.is_empty() {
+        kept.set(SURPLUS_LABELS, &Vec::from_iter(surplus.keys().copied()).join(","));
+    }
+    kept.build()
 }
 
 fn may_move(name: &str, limits: &Limits) -> bool {

@@ -111,6 +111,18 @@ fn service_and_level_are_added() {
 }
 
 #[test]
+fn long_label_values_pass_up_to_the_size_that_can_become_metadata() {
+    let passes = |bytes: usize, limits: &Limits| {
+        let pushed: wire::push::LabelPairs<'_> =
+            [("query".into(), "v".repeat(bytes).into())].into_iter().collect();
+        super::labels::StreamLabels::new(&pushed, &[]).check(limits).is_ok()
+    };
+    assert!(passes(65_536, &Limits::default()));
+    assert!(!passes(65_537, &Limits::default()));
+    assert!(!passes(2049, &Limits { max_label_value_length: 2048, ..Limits::default() }));
+}
+
+#[test]
 fn labels_are_checked() {
     let limits = Limits {
         max_label_names_per_series: 2,

@@ -6,7 +6,7 @@ use model::labels::GoQuoted;
 use model::varint;
 use std::borrow::Cow;
 use std::fmt;
-use wire::series::{Label, METRIC_NAME, SimpleSeries};
+use wire::series::{Label, METRIC_NAME, SimpleSeries, shorten_value};
 
 /// An error quotes at most this many bytes from the labels.
 const SHOWN_BYTES_MAX: usize = 1024;
@@ -21,7 +21,7 @@ pub(super) fn is_within(series: &SimpleSeries<'_>, limits: &Limits) -> bool {
     series.has_metric_name
         && series.label_count <= count_max
         && series.name_len_max <= limits.max_label_name_length
-        && series.value_len_max <= limits.max_label_value_length
+        && series.value_len_max <= limits.label_value_bytes_max()
 }
 
 impl<'l, 'a> SeriesLabels<'l, 'a> {
@@ -45,6 +45,20 @@ impl<'l, 'a> SeriesLabels<'l, 'a> {
     /// Removes the label `name`.
     pub(super) fn remove(&mut self, name: &[u8]) {
         self.0.to_mut().retain(|(other, _)| *other != name);
+    }
+
+    /// The labels with their long values shortened; `None` if they have none, or if `limits` reject long values.
+    pub(super) fn shorten(&self, limits: &Limits) -> Option<Vec<(&'a [u8], Cow<'a, [u8]>)>> {
+        let bytes_max = limits.label_value_bytes_max();
+        let has_long_value = self.0.iter().any(|(_, value)| value.len() > bytes_max);
+        if !has_long_value || !limits.accepts_long_values() {
+            return None;
+        }
+        let fit = |value: &'a [u8]| match shorten_value(value, bytes_max) {
+            Some(short) => Cow::Owned(short.into_bytes()),
+            None => Cow::Borrowed(value),
+        };
+        Some(self.0.iter().map(|&(name, value)| (name, fit(value))).collect())
     }
 
     /// Appends the labels in the encoding of [`model::Labels`]. It is valid if they pass [`SeriesLabels::check_pairs`].
@@ -87,7 +101,7 @@ impl<'l, 'a> SeriesLabels<'l, 'a> {
 
     fn check_lengths(&self, limits: &Limits) -> Result<(), SampleRejection> {
         let name_max = limits.max_label_name_length;
-        let value_max = limits.max_label_value_length;
+        let value_max = limits.label_value_bytes_max();
         for (name, value) in self.0.iter() {
             if name.len() > name_max {
                 let text =

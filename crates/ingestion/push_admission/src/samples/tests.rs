@@ -82,7 +82,11 @@ fn invalid_labels_are_rejected_with_the_id_of_the_error() {
     ];
     for (labels, id) in cases {
         let good = floats(&[UP], &[(NOW_MS, 1.0)]);
-        let limits = Limits { max_label_names_per_metric_series: 30, ..Limits::default() };
+        let limits = Limits {
+            max_label_names_per_metric_series: 30,
+            max_label_value_length: 2048,
+            ..Limits::default()
+        };
         let admitted = admitted(&limits, &[floats(&labels, &[(NOW_MS, 1.0)]), good]);
         let text = admitted.rejections.text();
         match id {
@@ -94,6 +98,19 @@ fn invalid_labels_are_rejected_with_the_id_of_the_error() {
             None => assert_eq!(text, None),
         }
     }
+}
+
+#[test]
+fn long_values_are_shortened_and_their_series_stay_distinct() {
+    let values = ["я".repeat(1024), "я".repeat(1024) + "a", "я".repeat(1024) + "b"];
+    let series = values.each_ref().map(|value| floats(&[UP, (b"a", value.as_bytes())], &[(NOW_MS, 1.0)]));
+    let admitted = admitted(&Limits::default(), &series);
+    assert_eq!(admitted.rejections.text(), None);
+    assert_eq!(admitted.received, admitted.admitted);
+    let stored = Vec::from_iter(admitted.batch.streams().map(|stream| stream.labels.get("a").unwrap()));
+    assert_eq!(stored[0], values[0]);
+    assert_ne!(stored[1], stored[2]);
+    assert!(stored[1..].iter().all(|value| value.len() <= 2048 && value.contains("я…")));
 }
 
 #[test]

@@ -154,6 +154,6 @@ fn translation(limits: &Limits) -> TranslationOptions {
         has_identifying_attributes: limits.otel_keep_identifying_resource_attributes,
         has_scope_labels: limits.otel_promote_scope_metadata,
         keeps_series_apart,
-        value_bytes_max: keeps_series_apart.then_some(limits.max_label_value_length),
+        value_bytes_max: keeps_series_apart.then_some(limits.label_value_bytes_max()),
     }
 }

@@ -27,6 +27,7 @@ fn limits(path: Option<&Path>) -> Result<TenantLimits> {
         reject_old_samples_max_age: Period::seconds(168 * 3600),
         shorten_long_lines: false,
         max_label_names_per_series: 15,
+        max_label_value_length: 2048,
         max_structured_metadata_entries_count: 128,
         ingestion_rate_mb: 200.0,
         ingestion_burst_size_mb: 400.0,

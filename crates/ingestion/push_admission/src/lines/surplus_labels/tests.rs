@@ -1,6 +1,6 @@
 use super::*;
 use limits::StreamRetention;
-use model::{Labels, Signal, Tenant};
+use model::{Signal, Tenant};
 
 /// A stream with the labels `a00` and so on, `env` and `zone`, whose `lines` have the metadata `zone`.
 fn batch(numbered: usize, value: &str, lines: i64) -> Batch {
@@ -43,4 +43,26 @@ fn labels_stay_under_a_stated_limit_and_where_their_copies_would_be_huge() {
     let stated = Limits { max_label_names_per_series: 30, ..Limits::default() };
     assert_eq!(moved(&batch(20, "v", 1), &stated)[0], "");
     assert_eq!(moved(&batch(90, &"v".repeat(2000), 1000), &Limits::default())[0], "");
+}
+
+#[test]
+fn a_long_value_becomes_metadata_or_else_is_shortened() {
+    let long = "v".repeat(2049);
+    let stored = |lines, limits: &Limits| move_surplus_labels(&batch(1, &long, lines), limits);
+    let whole = stored(1, &Limits::default());
+    let stream = whole.streams().next().unwrap();
+    assert_eq!(stream.labels.get("a00"), None);
+    assert_eq!(stream.labels.get(SURPLUS_LABELS), Some("a00"));
+    assert_eq!(stream.rows().next().unwrap().metadata.get("a00"), Some(long.as_str()));
+
+    let selecting = Limits { required_labels: vec!["a00".to_owned()], ..Limits::default() };
+    let without_metadata = Limits { allow_structured_metadata: false, ..Limits::default() };
+    for short in [stored(1, &selecting), stored(1, &without_metadata), stored(10_000, &Limits::default())] {
+        let stream = short.streams().next().unwrap();
+        assert_eq!(stream.labels.get("a00").map(str::len), Some(2048));
+        assert_eq!(stream.labels.get(SURPLUS_LABELS), None);
+    }
+
+    let stated = stored(1, &Limits { max_label_value_length: 4096, ..Limits::default() });
+    assert_eq!(stated.streams().next().unwrap().labels.get("a00"), Some(long.as_str()));
 }

@@ -6,11 +6,10 @@ use crate::otlp::metrics::translate::resource::ResourceLabels;
 use crate::otlp::metrics::{PointHeader, ScopeMetrics};
 use crate::otlp::value::KeyValue;
 use crate::push::MetadataPair;
-use crate::series::{METRIC_NAME, Series};
+use crate::series::{METRIC_NAME, Series, shorten_value};
 use base::{Error, Result};
 use std::borrow::Cow;
 use std::collections::BTreeMap;
-use std::hash::Hasher as _;
 
 /// Labels by name.
 pub(super) type LabelMap<'a> = BTreeMap<Cow<'a, [u8]>, Cow<'a, [u8]>>;
@@ -46,19 +45,14 @@ pub(super) fn to_labels<'a>(
     Ok(out)
 }
 
-/// Shortens the values that exceed [`TranslationOptions::value_bytes_max`]. They end with `…` and a hash of the whole value, so that
-/// they stay distinct.
+/// Shortens the values that exceed [`TranslationOptions::value_bytes_max`].
 pub(super) fn shorten_values(labels: &mut LabelMap<'_>, options: &TranslationOptions) {
     let Some(bytes_max) = options.value_bytes_max else { return };
-    for value in labels.values_mut().filter(|value| value.len() > bytes_max) {
-        let mut hasher = fnv::FnvHasher::default();
-        hasher.write(value);
-        let text = String::from_utf8_lossy(value);
-        let mark = format!("…{:016x}", hasher.finish());
+    for value in labels.values_mut() {
         // If the limit is too small for the suffix, the value stays as it is. Ingestion then rejects the series with an error that names
         // the limit.
-        if let Some(room) = bytes_max.checked_sub(mark.len()) {
-            *value = [&text[..text.floor_char_boundary(room)], &mark].concat().into_bytes().into();
+        if let Some(short) = shorten_value(value, bytes_max) {
+            *value = short.into_bytes().into();
         }
     }
 }
