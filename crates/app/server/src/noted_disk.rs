@@ -31,8 +31,12 @@ impl NotedDisk {
     pub fn facts(&self, bucket: &Bucket) -> DiskFacts {
         // Only a bucket that is part of the data directory has no local copy there.
         let has_bucket_apart = bucket.local_copy().is_some();
-        let owned = self.note.lock().owned.clone().filter(|_| has_bucket_apart);
-        DiskFacts { is_new: self.is_new, owned }
+        if has_bucket_apart { self.noted_facts() } else { DiskFacts { is_new: self.is_new, owned: None } }
+    }
+
+    /// Returns the facts about this disk as its note has them.
+    pub fn noted_facts(&self) -> DiskFacts {
+        DiskFacts { is_new: self.is_new, owned: self.note.lock().owned.clone() }
     }
 
     /// Whether a server on this disk has been part of the installation `id`, or has replaced it.

@@ -4,13 +4,14 @@
 //! owners of the bucket delete, wherever they come from. Other servers delete no more than that.
 
 use crate::cluster::ClusterNode;
+use crate::noted_disk::NotedDisk;
 use crate::retention::{AgreedRetention, RetentionSettings, Setting};
 use crate::runtime_limits::RuntimeLimits;
 use base::disk::DiskSpace;
 use base::metrics::Registry;
 use base::{Error, ErrorKind, Result, Warning, Warnings};
 use bucket::Bucket;
-use cluster::installation::{Description, DiskNote, InstallationRecord, Standing};
+use cluster::installation::{Description, InstallationRecord, Standing, Start};
 use config::Config;
 use migrate::{LoadedConfig, Product};
 use serde::Deserialize as _;
@@ -222,17 +223,19 @@ pub async fn with_stored_retention(loaded: &LoadedConfig, bucket: &Bucket) -> Re
     Ok(setting.map_or_else(|| loaded.config.clone(), |setting| setting.applied_to(&loaded.config)))
 }
 
-/// Whether the server with `limits` is a guest on `bucket`, and would delete more as an owner. It is `false` if the
-/// data directory has no note, as on another host.
+/// Whether the server with `limits` is a guest on `bucket`, and would delete more as an owner. It is `false` if no
+/// server has run in the data directory, as on another host.
 ///
 /// # Errors
 /// Errors of the bucket.
 pub async fn waits_for_confirmation(limits: &RuntimeLimits, bucket: &Bucket) -> Result<bool> {
-    let note = DiskNote::read(Path::new(&limits.config().common.path_prefix));
-    let Some(owned) = note.and_then(|note| note.owned) else { return Ok(false) };
+    let config = limits.config();
+    let Some(disk_id) = store::disk_id::read(&config.wal_directory()) else { return Ok(false) };
     let revision = InstallationRecord::open(bucket).await.refresh().await?;
     let description = &revision.description;
-    let is_guest = !description.id.is_empty() && !owned.contains(&description.id);
+    let id = &description.id;
+    let start = Start::on_blocks(id, NotedDisk::open(&config).noted_facts());
+    let is_guest = !id.is_empty() && start.standing_in(id, description, &disk_id) == Standing::Guest;
     let in_force = get(description, IN_FORCE).cloned().unwrap_or_else(|| retention_of_members(description));
     let in_bucket = RetentionSettings::deserialize(&in_force).unwrap_or_default();
     let own = limits.watch_retention().borrow().clone();

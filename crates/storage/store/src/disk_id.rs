@@ -21,6 +21,11 @@ pub fn of(wal_directory: &Path) -> Arc<str> {
     load_or_create(wal_directory, false)
 }
 
+/// The id that a server has stored in `wal_directory`. Does blocking disk I/O.
+pub fn read(wal_directory: &Path) -> Option<String> {
+    writer_name::read(&wal_directory.join(FOLDER))
+}
+
 /// Gives the disk a new id, because it has lost records. Does blocking disk I/O.
 pub fn replace(wal_directory: &Path) -> Arc<str> {
     load_or_create(wal_directory, true)

@@ -50,6 +50,11 @@ pub fn load_or_create(dir: &Path, is_new: bool) -> Result<String> {
     Ok(name)
 }
 
+/// Returns the name in `dir` if it has a valid one, and writes nothing.
+pub fn read(dir: &Path) -> Option<String> {
+    fs::read_to_string(dir.join(FILE)).ok().filter(|name| is_name(name))
+}
+
 /// Removes the file, which needs no free space.
 fn remove(dir: &Path) -> io::Result<()> {
     match fs::remove_file(dir.join(FILE)) {

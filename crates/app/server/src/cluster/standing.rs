@@ -47,10 +47,7 @@ impl StandingUpkeep {
         let Some(id) = (self.id)() else { return Standing::Undecided };
         let Some(start) = (self.start)() else { return Standing::Undecided };
         let revision = self.record.current();
-        let description = &revision.description;
-        let is_confirmed =
-            description.id == id && description.confirmed_disks.contains(&self.members.own().disk_id());
-        let standing = if is_confirmed { Standing::Owner } else { start.standing() };
+        let standing = start.standing_in(&id, &revision.description, &self.members.own().disk_id());
         if standing == Standing::Owner {
             self.disk.change(|note| note.own(&id));
         }

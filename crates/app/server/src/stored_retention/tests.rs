@@ -1,4 +1,5 @@
 use super::*;
+use cluster::installation::DiskNote;
 use config::retention::Retention;
 
 #[tokio::test]
@@ -28,10 +29,18 @@ async fn only_a_guest_with_a_shorter_retention_waits_for_a_confirmation() {
     let mut config = Config::default();
     config.common.path_prefix = data.path().display().to_string();
     config.compactor.retention_enabled = true;
-    for (owned, days, waits) in [("other", 1, true), ("other", 0, false), ("ours", 1, false)] {
+    let disk_id = store::disk_id::of(&config.wal_directory());
+    for (owned, confirmed, days, waits) in [
+        ("other", "another disk", 1, true),
+        ("other", &*disk_id, 1, false),
+        ("other", "another disk", 0, false),
+        ("ours", "another disk", 1, false),
+    ] {
         DiskNote { owned: Some(vec![owned.to_owned()]), ..DiskNote::default() }.write(data.path()).unwrap();
+        record.change(&|description| description.confirmed_disks = vec![confirmed.into()]).await.unwrap();
         config.limits_config.retention_period = base::unit::Period(days * base::unit::DAY_NS);
         let limits = RuntimeLimits::open(&config).unwrap();
-        assert_eq!(waits_for_confirmation(&limits, &bucket).await.unwrap(), waits, "{owned}, {days} days");
+        let found = waits_for_confirmation(&limits, &bucket).await.unwrap();
+        assert_eq!(found, waits, "{owned}, {confirmed}, {days} days");
     }
 }

@@ -2,6 +2,8 @@
 //!
 //! [`decide`] is a function of [`Facts`] alone. `docs/internals/design/start.md` has its table, with the same numbers.
 
+use super::Description;
+
 /// The facts about the bucket, the disk and the other members.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Facts {
@@ -97,6 +99,17 @@ pub enum Standing {
 }
 
 impl Start {
+    /// The way in which a server with `disk` starts on a bucket that has blocks and the id `id`.
+    pub fn on_blocks(id: &str, disk: DiskFacts) -> Self {
+        decide(&Facts { stored_id: Some(id.to_owned()), content: Content::Blocks, disk, ..Facts::default() })
+    }
+
+    /// The standing of the disk `disk_id` in the installation `id`, whose `record` may have confirmed it.
+    pub fn standing_in(self, id: &str, record: &Description, disk_id: &str) -> Standing {
+        let is_confirmed = record.id == id && record.confirmed_disks.iter().any(|disk| **disk == *disk_id);
+        if is_confirmed { Standing::Owner } else { self.standing() }
+    }
+
     /// The standing with which the process begins.
     pub fn standing(self) -> Standing {
         match self {
