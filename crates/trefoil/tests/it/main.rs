@@ -117,6 +117,7 @@ mod shop;
 mod shop_incident;
 mod sign_in;
 mod signals;
+mod size_limit;
 mod slos;
 mod snapshot;
 mod soak;
