@@ -121,7 +121,8 @@ impl Source {
         let mut start_ns = range.start_ns;
         while start_ns < range.end_ns {
             let slice = TimeRange::new(start_ns, start_ns.saturating_add(*slice_ns).min(range.end_ns));
-            let query = StreamQuery::new(self.tenant.clone(), self.signal, slice, self.memory.clone());
+            let all = StreamQuery::new(self.tenant.clone(), self.signal, slice, self.memory.clone());
+            let query = StreamQuery { keeps_runs: true, ..all };
             let streams = match self.store.streams(query).await {
                 Err(error) if error.kind() == ErrorKind::Limit && slice.length_ns() > HOUR_NS => {
                     *slice_ns = slice.length_ns() / 3;

@@ -201,6 +201,43 @@ async fn push_months_of_pods(fixture: &Fixture, pods: usize) -> ReportRequest {
     ReportRequest { is_detailed: true, ..ReportRequest::new(Dimension::Service, range, None) }
 }
 
+/// A store in which two nodes have written each run, and whose memory is too short to keep them apart unasked.
+struct CopyingStore(Arc<MemoryStore>);
+
+impl Select for CopyingStore {
+    fn select(&self, selection: Selection) -> model::RunStream {
+        self.0.select(selection)
+    }
+
+    fn streams(
+        &self,
+        query: model::StreamQuery,
+    ) -> model::BoxFuture<'_, base::Result<Vec<model::StreamStats>>> {
+        Box::pin(async move {
+            let keeps_runs = query.keeps_runs;
+            let mut streams = self.0.streams(query).await?;
+            for stats in &mut streams {
+                if keeps_runs {
+                    stats.runs.extend_from_within(..);
+                } else {
+                    for run in &mut stats.runs {
+                        run.rows *= 2;
+                    }
+                }
+            }
+            Ok(streams)
+        })
+    }
+}
+
+#[tokio::test]
+async fn rows_that_two_nodes_have_written_count_once_when_memory_is_short() {
+    let fixture = Fixture::new();
+    let request = push_months_of_pods(&fixture, 1).await;
+    let source = Source { store: Arc::new(CopyingStore(fixture.store.clone())), ..fixture.source(&[]) };
+    assert_eq!(report(source, request).await.unwrap().total.rows, 30);
+}
+
 #[tokio::test]
 async fn the_memory_of_a_report_does_not_grow_with_the_pods_of_its_range() {
     let fixture = Fixture::new();

@@ -374,6 +374,9 @@ pub struct StreamQuery {
     /// that include these rows and perhaps others. A duration is used because node clocks may differ. Rows
     /// that are over two days old are found only until they are flushed.
     pub arrived_within_ns: Option<i64>,
+    /// Whether runs stay as they are stored, even if they then exceed the budget. Otherwise a store may add them up to save memory,
+    /// and a run that two nodes have written can no longer be recognised.
+    pub keeps_runs: bool,
 }
 
 /// A row counts as late if it is at least this old when it arrives.
@@ -384,7 +387,16 @@ impl StreamQuery {
     pub fn new(tenant: Tenant, signal: Signal, range: TimeRange, budget: ByteBudget) -> Self {
         let matchers = Vec::new();
         let completeness = Completeness::REQUIRED;
-        Self { tenant, signal, range, matchers, completeness, budget, arrived_within_ns: None }
+        Self {
+            tenant,
+            signal,
+            range,
+            matchers,
+            completeness,
+            budget,
+            arrived_within_ns: None,
+            keeps_runs: false,
+        }
     }
 }
 

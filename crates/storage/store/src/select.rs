@@ -178,7 +178,7 @@ pub async fn streams(
 ) -> Result<Vec<StreamStats>> {
     engine.check_ready()?;
     let query = Arc::new(query);
-    let mut table = StreamTable::new(query.range, &query.budget)?;
+    let mut table = StreamTable::new(&query)?;
     let (recent, lease) = recent_streams(engine, &query, &deletions).await?;
     drop(lease);
     table.extend(recent)?;

@@ -203,6 +203,7 @@ async fn rows_that_were_loaded_again_after_a_deletion_stay_visible() {
         completeness: model::Completeness::REQUIRED,
         budget: base::ByteBudget::unbounded("test"),
         arrived_within_ns: None,
+        keeps_runs: false,
     };
     let streams = view.remaining_streams(query, deletions).await.unwrap();
     let times: Vec<i64> = streams.iter().flat_map(|stream| &stream.runs).map(|run| run.min_ns).collect();

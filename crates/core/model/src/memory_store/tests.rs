@@ -129,8 +129,16 @@ fn stream_stats_count_rows_and_bytes() {
         let matchers = vec![];
         let completeness = Completeness::REQUIRED;
         let budget = ByteBudget::unbounded("streams");
-        let query =
-            StreamQuery { tenant, signal, range, matchers, completeness, budget, arrived_within_ns: None };
+        let query = StreamQuery {
+            tenant,
+            signal,
+            range,
+            matchers,
+            completeness,
+            budget,
+            arrived_within_ns: None,
+            keeps_runs: false,
+        };
         store.streams(query).now_or_never().unwrap().unwrap()
     };
     assert_eq!(streams(TimeRange::ALL)[0].runs, [RunStats { min_ns: 1, max_ns: 9, rows: 2, bytes: 5 }]);

@@ -39,6 +39,7 @@ async fn usage(context: &Context, tenant: &Tenant, policy: &Policy, now_ns: i64)
         completeness: Completeness::REQUIRED,
         budget: context.query_memory().clone(),
         arrived_within_ns: None,
+        keeps_runs: false,
     };
     let series = context.stores().metrics.select(policy, context.pool()).streams(query).await?;
     let rate = match policy.selectors() {

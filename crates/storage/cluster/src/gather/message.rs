@@ -161,9 +161,9 @@ pub fn decode_stream_query(bytes: &[u8]) -> Result<(StreamQuery, RecentSource)> 
     let message = from_json::<QueryMessage>(bytes)?;
     let arrived_within_ns = message.arrived_within_ns;
     let RecentQuery { tenant, signal, range, matchers, source, .. } = message.into_query()?;
-    let completeness = Completeness::REQUIRED;
     let budget = ByteBudget::unbounded("streams for another node");
-    Ok((StreamQuery { tenant, signal, range, matchers, completeness, budget, arrived_within_ns }, source))
+    let all = StreamQuery::new(tenant, signal, range, budget);
+    Ok((StreamQuery { matchers, arrived_within_ns, ..all }, source))
 }
 
 /// Encodes an answer with rows.

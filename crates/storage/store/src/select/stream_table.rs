@@ -2,13 +2,13 @@
 //!
 //! A stream has a run in each block that it lives through, so a month of runs can take far more memory than
 //! the streams. Once they exceed a share of the budget, the runs are therefore summed by hour, and then by
-//! day.
+//! day, unless the query [keeps its runs](StreamQuery::keeps_runs).
 
 use super::StreamRuns;
 use base::unit::{DAY_NS, HOUR_NS};
-use base::{ByteBudget, Lease, Result};
+use base::{Lease, Result};
 use hashbrown::HashMap;
-use model::{Labels, RunStats, StreamStats, TimeRange};
+use model::{Labels, RunStats, StreamQuery, StreamStats, TimeRange};
 
 /// Periods by which runs are summed, in the order in which they are tried.
 const PERIODS_NS: [i64; 2] = [HOUR_NS, DAY_NS];
@@ -30,19 +30,20 @@ pub struct StreamTable {
 }
 
 impl StreamTable {
-    /// Creates an empty table for runs that overlap `range`.
+    /// Creates an empty table for the answer to `query`.
     ///
     /// # Errors
-    /// Errors of [`ByteBudget::lease`].
-    pub fn new(range: TimeRange, budget: &ByteBudget) -> Result<Self> {
+    /// Errors of [`base::ByteBudget::lease`].
+    pub fn new(query: &StreamQuery) -> Result<Self> {
+        let affordable_runs = query.budget.limit_bytes() / RUN_MEMORY_PARTS / size_of::<RunStats>() as u64;
         Ok(Self {
             streams: Vec::new(),
             indices: HashMap::default(),
-            range,
+            range: query.range,
             periods: 0,
             run_count: 0,
-            run_count_max: budget.limit_bytes() / RUN_MEMORY_PARTS / size_of::<RunStats>() as u64,
-            lease: budget.lease(0)?,
+            run_count_max: if query.keeps_runs { u64::MAX } else { affordable_runs },
+            lease: query.budget.lease(0)?,
         })
     }
 
@@ -110,8 +111,7 @@ fn add_up(runs: &mut Vec<RunStats>, range: TimeRange, period_ns: i64) {
         (is_inside && period == run.max_ns.div_euclid(period_ns)).then_some(period)
     };
     runs.sort_by_key(|run| (period_of(run), run.min_ns, run.max_ns, run.rows, run.bytes));
-    // Identical runs are the same rows, written by two nodes. Usage reports count them once, and could no
-    // longer recognise them in a sum.
+    // Identical runs are the same rows, written by two nodes.
     runs.dedup();
     runs.dedup_by(|run, sum| {
         let is_same = period_of(run).is_some() && period_of(run) == period_of(sum);
@@ -128,13 +128,18 @@ fn add_up(runs: &mut Vec<RunStats>, range: TimeRange, period_ns: i64) {
 mod tests {
     use super::*;
     use base::unit::MINUTE_NS;
-    use model::Stream;
+    use base::{ByteBudget, ErrorKind};
+    use model::{Signal, Stream, Tenant};
     use std::sync::Arc;
+
+    fn query(range: TimeRange, limit_bytes: u64) -> StreamQuery {
+        StreamQuery::new(Tenant::single(), Signal::Line, range, ByteBudget::new("query", limit_bytes))
+    }
 
     /// Runs of a stream that has one every five minutes for `days`, collected within `limit_bytes`.
     fn collect(days: i64, range: TimeRange, limit_bytes: u64) -> Vec<RunStats> {
         let stream = Arc::new(Stream::new(Labels::from_pairs([("app", "shop")])));
-        let mut table = StreamTable::new(range, &ByteBudget::new("query", limit_bytes)).unwrap();
+        let mut table = StreamTable::new(&query(range, limit_bytes)).unwrap();
         for min_ns in (0..days * 288).map(|block| block * 5 * MINUTE_NS) {
             let run = RunStats { min_ns, max_ns: min_ns + 4 * MINUTE_NS, rows: 2, bytes: 30 };
             table.extend(vec![(stream.clone(), vec![run])]).unwrap();
@@ -158,6 +163,24 @@ mod tests {
         assert_eq!((by_hours.len(), by_hours[0]), (48, sum(HOUR_NS, 12)));
         let by_days = collect(30, TimeRange::ALL, 100_000);
         assert_eq!((by_days.len(), by_days[0]), (30, sum(DAY_NS, 288)));
+    }
+
+    #[test]
+    fn kept_runs_exceed_the_budget_instead_of_being_added_up() {
+        let stream = Arc::new(Stream::new(Labels::from_pairs([("app", "shop")])));
+        let runs = |count: i64| {
+            let run = |min_ns| RunStats { min_ns, max_ns: min_ns, rows: 1, bytes: 1 };
+            vec![(stream.clone(), (0..count).map(run).collect::<Vec<_>>())]
+        };
+        let table = |keeps_runs| {
+            let query = StreamQuery { keeps_runs, ..query(TimeRange::ALL, 100_000) };
+            let mut table = StreamTable::new(&query).unwrap();
+            table.extend(runs(1000)).unwrap();
+            table
+        };
+        assert!(table(false).has_many_runs());
+        assert!(!table(true).has_many_runs());
+        assert_eq!(table(true).extend(runs(10_000)).unwrap_err().kind(), ErrorKind::Limit);
     }
 
     #[test]

@@ -45,6 +45,7 @@ fn streams() -> StreamQuery {
         completeness: Completeness::REQUIRED,
         budget: ByteBudget::unbounded("streams"),
         arrived_within_ns: None,
+        keeps_runs: false,
     }
 }
 

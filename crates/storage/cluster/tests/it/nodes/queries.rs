@@ -216,6 +216,7 @@ async fn streams_and_estimates_include_all_nodes() {
         completeness: Completeness::REQUIRED,
         budget: ByteBudget::unbounded("streams"),
         arrived_within_ns: None,
+        keeps_runs: false,
     };
     let mut streams = store.streams(query).await.unwrap();
     streams.sort_by_key(|stream| stream.stream.labels.clone());

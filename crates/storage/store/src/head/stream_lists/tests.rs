@@ -63,6 +63,7 @@ fn lists_find_what_a_search_of_all_streams_finds() {
                 completeness: Completeness::REQUIRED,
                 budget: ByteBudget::unbounded("streams"),
                 arrived_within_ns: None,
+                keeps_runs: false,
             };
             for part in [LabelPart::Names, LabelPart::Values("instance".to_owned())] {
                 let [mut listed, mut searched] = [TextSet::default(), TextSet::default()];

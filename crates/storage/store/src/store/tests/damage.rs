@@ -86,6 +86,7 @@ async fn a_damaged_or_missing_block_costs_its_own_rows_alone() {
         completeness: partial.completeness(),
         budget: ByteBudget::unbounded("streams"),
         arrived_within_ns: None,
+        keeps_runs: false,
     };
     let complete = StreamQuery { completeness: model::Completeness::REQUIRED, ..all.clone() };
     assert_eq!(store.streams(complete).await.unwrap_err().to_string(), warning);

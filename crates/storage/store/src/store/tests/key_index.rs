@@ -217,6 +217,7 @@ async fn check_apps(store: &Store, days: std::ops::Range<i64>, stored_days: i64)
         completeness: model::Completeness::REQUIRED,
         budget,
         arrived_within_ns: None,
+        keeps_runs: false,
     };
     let mut expected: Vec<_> =
         (days.start..days.end.min(stored_days)).map(|day| format!("app{day}")).collect();

@@ -48,6 +48,7 @@ async fn each_question_and_each_operation_sees_the_older_blocks() {
             completeness: model::Completeness::REQUIRED,
             budget,
             arrived_within_ns: None,
+            keeps_runs: false,
         };
         match case {
             0 => assert_eq!(rows_of(&runs(&store, selection(Direction::Forward)).await).len(), 1),

@@ -19,6 +19,7 @@ fn all_streams() -> StreamQuery {
         completeness: model::Completeness::REQUIRED,
         budget: ByteBudget::unbounded("streams"),
         arrived_within_ns: None,
+        keeps_runs: false,
     }
 }
 

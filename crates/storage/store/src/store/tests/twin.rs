@@ -212,6 +212,7 @@ async fn check_streams(store: &Store, twin: &MemoryStore) {
         completeness: model::Completeness::REQUIRED,
         budget: ByteBudget::unbounded("streams"),
         arrived_within_ns: None,
+        keeps_runs: false,
     };
     let spans = |stats: Vec<StreamStats>| {
         let span = |stats: StreamStats| {
