@@ -46,7 +46,7 @@ use limits::Limits;
 use missed::{Gap, MissedSteps};
 use missing_data::Lack;
 pub use model::sample::GROUP_EVALUATION;
-use model::{Append, BoxFuture, Labels, LabelsBuilder};
+use model::{Append, BoxFuture, Labels, LabelsBuilder, PartialResponse};
 use new_errors::NewErrors;
 use outage::Outage;
 use query::promql::run::sample::Value;
@@ -443,6 +443,7 @@ impl GroupEvaluator {
         let was_importing = self.is_importing();
         let frozen = self.frozen_beside(at, frozen_elsewhere, ts_ns);
         let (frozen_input, depth) = self.frozen_input(rule, &frozen).unzip();
+        let doubts = PartialResponse::default();
         let found = match (written, rule.expression.new_error_matchers()) {
             // An empty result ends the rule's series and resolves its alerts.
             _ if rule.is_paused || !self.is_enabled(rule) => Ok((Vec::new(), None)),
@@ -450,7 +451,9 @@ impl GroupEvaluator {
             (_, Some(matchers)) => Box::pin(self.new_errors(at, matchers, self.data_ns(ts_ns)))
                 .await
                 .map(|errors| (errors, None)),
-            (_, None) => Box::pin(self.query_with_late_events(at, frozen_input, &frozen, ts_ns)).await,
+            (_, None) => {
+                Box::pin(self.query_with_late_events(at, frozen_input, &frozen, &doubts, ts_ns)).await
+            }
         };
         let result = match found {
             Ok((samples, lack)) => self.apply_results(at, rule, samples, lack, ts_ns).await,
@@ -480,8 +483,8 @@ impl GroupEvaluator {
             seconds: started.elapsed().as_secs_f64(),
             error,
             warning: result
-                .ok()
-                .flatten()
+                .unwrap_or_default()
+                .or_else(|| doubts.doubts().into_iter().next())
                 .or_else(|| self.interval_warning())
                 .or_else(|| state?.late.warning())
                 .or_else(|| self.share.records.shared_budget_warning(&rule.definition))

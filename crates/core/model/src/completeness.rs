@@ -13,21 +13,25 @@ const REASONS_MAX: usize = 10;
 
 /// Says whether a read accepts an incomplete result. A store reports here when data in the range of the read may be missing.
 #[derive(Clone, Debug)]
-pub struct Completeness(Option<PartialResponse>);
+pub struct Completeness {
+    is_required: bool,
+    /// Collects the doubts, and the reasons of a read that does not fail.
+    response: Option<PartialResponse>,
+}
 
 impl Completeness {
     /// The read fails if data may be missing.
-    pub const REQUIRED: Self = Self(None);
+    pub const REQUIRED: Self = Self { is_required: true, response: None };
 
     /// Whether the read fails if data may be missing.
     pub fn is_required(&self) -> bool {
-        self.0.is_none()
+        self.is_required
     }
 
-    /// Returns `self` if it accepts incomplete results, and `other` otherwise.
+    /// Returns `self` if it reports to a response, and `other` otherwise.
     #[must_use]
     pub fn or(self, other: &Self) -> Self {
-        Self(self.0.or_else(|| other.0.clone()))
+        if self.response.is_some() { self } else { other.clone() }
     }
 
     /// Reports that data may be missing. `reason` is a sentence for users. The store continues with the rest
@@ -36,7 +40,9 @@ impl Completeness {
     /// # Errors
     /// [`base::ErrorKind::Unavailable`] with the reason, if the caller takes no partial response.
     pub fn report_missing(&self, reason: String) -> Result<()> {
-        let Some(partial) = &self.0 else { return Err(Error::unavailable(reason)) };
+        let Some(partial) = self.response.as_ref().filter(|_| !self.is_required) else {
+            return Err(Error::unavailable(reason));
+        };
         insert_bounded(&mut partial.0.lock().reasons, reason);
         Ok(())
     }
@@ -45,7 +51,7 @@ impl Completeness {
     /// missing only in a partition, and this node cannot tell which case it is. The read does not fail,
     /// because rules must continue when a node and the bucket fail together.
     pub fn report_doubt(&self, reason: String) {
-        if let Some(partial) = &self.0 {
+        if let Some(partial) = &self.response {
             insert_bounded(&mut partial.0.lock().doubts, reason);
         }
     }
@@ -72,7 +78,12 @@ pub struct PartialResponse(Arc<Mutex<Reports>>);
 impl PartialResponse {
     /// Returns a [`Completeness`] that allows incomplete results and reports the reasons to this response.
     pub fn completeness(&self) -> Completeness {
-        Completeness(Some(self.clone()))
+        Completeness { is_required: false, response: Some(self.clone()) }
+    }
+
+    /// Like [`Completeness::REQUIRED`], but reports [doubts](Completeness::report_doubt) to this response.
+    pub fn required_completeness(&self) -> Completeness {
+        Completeness { is_required: true, response: Some(self.clone()) }
     }
 
     /// Reasons why data may be missing, sorted and without duplicates. Empty if all reads so far were complete.

@@ -91,7 +91,7 @@ impl Engine {
                 match self.catalogue.unless_away(self.catalogue.refresh_for_query()).await {
                     Err(error) if newer == NewerEntries::Optional && self.catalogue.is_outage(&error) => {
                         completeness.report_doubt(UNREPORTED_BLOCKS.to_owned());
-                        // Rules have no response that could show the doubt.
+                        // Background work has no response that could show the doubt.
                         if !self.has_logged_unreported_blocks.swap(true, Ordering::Relaxed) {
                             let signal = self.signal.name();
                             tracing::warn!(signal, "in queries, rules and exports, {UNREPORTED_BLOCKS}");

@@ -7,8 +7,8 @@ use futures_util::{StreamExt as _, TryStreamExt as _};
 use model::memory_store::MemoryStore;
 use model::sample::{decode_float, is_stale};
 use model::{
-    BoxFuture, Direction, METRIC_NAME, MatchOp, Matcher, PartialResponse, Projection, Run, RunStream, Select,
-    Selection, StreamQuery, StreamStats, Tenant, TimeRange,
+    BoxFuture, Completeness, Direction, Estimate, METRIC_NAME, MatchOp, Matcher, PartialResponse, Projection,
+    Run, RunStream, Select, Selection, StreamQuery, StreamStats, Tenant, TimeRange,
 };
 use std::collections::hash_map::Entry;
 use std::collections::{HashMap, HashSet};
@@ -25,6 +25,28 @@ impl Select for TolerantSelect {
 
     fn streams(&self, query: StreamQuery) -> BoxFuture<'_, Result<Vec<StreamStats>>> {
         self.0.streams(StreamQuery { completeness: PartialResponse::default().completeness(), ..query })
+    }
+}
+
+/// Wraps a store so that reads without a response of their own report to `completeness`.
+struct ReportingSelect {
+    store: Arc<dyn Select>,
+    completeness: Completeness,
+}
+
+impl Select for ReportingSelect {
+    fn select(&self, mut selection: Selection) -> RunStream {
+        selection.completeness = selection.completeness.or(&self.completeness);
+        self.store.select(selection)
+    }
+
+    fn streams(&self, mut query: StreamQuery) -> BoxFuture<'_, Result<Vec<StreamStats>>> {
+        query.completeness = query.completeness.or(&self.completeness);
+        self.store.streams(query)
+    }
+
+    fn estimate(&self, selection: Selection) -> BoxFuture<'_, Result<Estimate>> {
+        self.store.estimate(selection)
     }
 }
 
@@ -75,6 +97,13 @@ async fn failing_targets(store: &dyn Select, all: Selection) -> Result<HashSet<u
 }
 
 impl Engines {
+    /// The engines that report the doubts of their reads to `doubts`. Missing data still fails a query.
+    pub(crate) fn reporting_doubts(&self, doubts: &PartialResponse) -> Self {
+        self.with_stores(self.stores.as_ref().map(|store| -> Arc<dyn Select> {
+            Arc::new(ReportingSelect { store: store.clone(), completeness: doubts.required_completeness() })
+        }))
+    }
+
     /// The engines that also read the samples in `overlay`.
     pub(crate) fn with_overlay(&self, overlay: &MemoryStore) -> Self {
         let mut stores = self.stores.clone();

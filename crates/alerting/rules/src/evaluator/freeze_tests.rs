@@ -26,6 +26,8 @@ struct Faults {
     lacks_old: bool,
     /// Such reads find the rows of the tests nevertheless.
     has_remainder: bool,
+    /// Every read has a doubt.
+    has_doubt: bool,
     reads_hang: bool,
     writes_fail: bool,
     writes_hang: bool,
@@ -39,6 +41,9 @@ impl Select for Node {
         let is_missing = faults.missing == "*"
             || selection.matchers.iter().any(|matcher| matcher.value == faults.missing)
             || (faults.lacks_old && selection.range.length_ns() > 1800 * S);
+        if faults.has_doubt {
+            selection.completeness.report_doubt("node-2 may be cut off".to_owned());
+        }
         if faults.reads_hang {
             return Box::pin(futures_util::stream::pending());
         }
@@ -192,6 +197,26 @@ async fn a_long_freeze_changes_no_alert_and_is_an_alert_itself() {
         ["0 Down firing", "330 RuleGroupFrozen firing", "915 RuleGroupFrozen resolved"]
     );
     assert!(count().await.ends_with(" 62"), "the evaluations are made up for");
+}
+
+#[tokio::test]
+async fn a_doubt_is_a_warning_of_each_rule_and_stops_no_alert() {
+    let (node, environment) = Node::new();
+    let group = &mut evaluator(&environment, "g", "{alert: Down, expr: up == 0}, {record: r, expr: up + 1}");
+    let expect = |group: &GroupEvaluator, warning: Option<&str>| {
+        let rules = group.group.status().rules;
+        assert_eq!(rules.len(), 2);
+        for status in rules {
+            assert_eq!((status.health(), status.warning.as_deref()), ("ok", warning));
+        }
+    };
+    node.set(Faults { has_doubt: true, ..Faults::default() });
+    node.run(&mut [group], 0, 15, Some(0.0)).await;
+    expect(group, Some("node-2 may be cut off"));
+    assert_eq!(node.changes(), ["0 Down firing"]);
+    node.set(Faults::default());
+    node.run(&mut [group], 30, 30, Some(0.0)).await;
+    expect(group, None);
 }
 
 #[tokio::test]

@@ -22,7 +22,7 @@ use backlog::Backlog;
 use base::unit::{DAY_NS, HOUR_NS};
 use base::{Error, Result};
 use ledger::{Ledger, SeriesId};
-use model::{Labels, PerSignal};
+use model::{Labels, PartialResponse, PerSignal};
 use std::collections::{BTreeMap, BTreeSet};
 use windows::Windows;
 
@@ -175,12 +175,13 @@ impl GroupEvaluator {
         at: usize,
         frozen_input: Option<Error>,
         frozen: &FrozenRules,
+        doubts: &PartialResponse,
         ts_ns: i64,
     ) -> Result<(Vec<ResultSample>, Option<Lack>)> {
         let Some(lag_ns) = self.late_events(at).map(|events| events.windows.lag_ns) else {
-            return self.query_rule(at, frozen_input, frozen, ts_ns).await;
+            return self.query_rule(at, frozen_input, frozen, doubts, ts_ns).await;
         };
-        let found = self.query_rule(at, frozen_input, frozen, ts_ns - lag_ns).await;
+        let found = self.query_rule(at, frozen_input, frozen, doubts, ts_ns - lag_ns).await;
         let Some(events) = self.late_events(at) else { return found };
         let end_ns = events.newest_ns;
         events.is_newest_complete = matches!(found, Ok((_, None)));

@@ -18,6 +18,7 @@ use crate::engines::{Engines, Scope};
 use crate::expand::ResultSample;
 use crate::group::GroupRule;
 use base::{Error, ErrorKind, Result};
+use model::PartialResponse;
 
 /// Describes why and how the data of a rule is incomplete.
 pub(super) struct Lack {
@@ -54,12 +55,13 @@ impl Query {
 impl GroupEvaluator {
     /// Evaluates the rule at position `at`. If data is missing, only the results that the missing data cannot
     /// have caused are returned. `frozen_input` is the reason why the rule must not rely on the stored
-    /// results of the `frozen` rules.
+    /// results of the `frozen` rules. `doubts` collects why data may be missing without a known loss.
     pub(super) async fn query_rule(
         &self,
         at: usize,
         frozen_input: Option<Error>,
         frozen: &FrozenRules,
+        doubts: &PartialResponse,
         ts_ns: i64,
     ) -> Result<(Vec<ResultSample>, Option<Lack>)> {
         let freeze = |cause| Lack { cause, freezes: true, basis: Basis::Unknown };
@@ -71,7 +73,8 @@ impl GroupEvaluator {
         let (lack, is_readable) = match frozen_input.map(freeze).or_else(|| query.lack()) {
             Some(lack) => (lack, true),
             None => {
-                match query.engines.recording().instant(&query.scope, &rule.expression, query.data_ns).await {
+                let engines = query.engines.recording().reporting_doubts(doubts);
+                match engines.instant(&query.scope, &rule.expression, query.data_ns).await {
                     Ok(results) => return Ok((results, None)),
                     Err(cause) if cause.kind() == ErrorKind::Unavailable => (freeze(cause), false),
                     Err(error) => return Err(error),
