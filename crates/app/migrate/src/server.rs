@@ -138,6 +138,7 @@ pub(crate) fn resolve(sources: &Sources<'_>, original: &Value) -> Result<(Loaded
         // The translation no longer has the name of the backend.
         storage::check_backend(original, &config)?;
     }
+    config.file_product = product.name();
     close_replaced_ports(&mut config, &file);
     close_port_of_loki(&mut config, &file, sources);
     set_anonymous_permissions(&mut config, &file, product, sources);
@@ -154,10 +155,9 @@ pub(crate) fn resolve(sources: &Sources<'_>, original: &Value) -> Result<(Loaded
     config.trefoil.require_token |=
         !config.trefoil.basic_auth_users.is_empty() || config.trefoil.sign_in.is_enabled();
     let names_retention = crate::retention::is_named(&file, product);
-    Ok((
-        LoadedConfig { config, product, names_retention, warnings, notes, derived_limits, shared_limits },
-        file,
-    ))
+    let loaded =
+        LoadedConfig { config, product, names_retention, warnings, notes, derived_limits, shared_limits };
+    Ok((loaded, file))
 }
 
 /// Returns a warning for each key of `--set` to which a flag of another product gives a different value. The

@@ -94,6 +94,9 @@ settings! {
         storage_config: LegacyStorageConfig,
         /// Settings that Loki does not have.
         trefoil: TrefoilConfig,
+        /// The product whose file the server runs from, as `-config.from` names it. Its clients rely on some of its answers.
+        #[serde(skip)]
+        file_product: &'static str = "trefoil",
         /// Values without a key.
         #[serde(skip)]
         tuning: Tuning = Tuning::default(),

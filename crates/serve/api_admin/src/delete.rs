@@ -5,7 +5,6 @@ mod failed_lines;
 pub(crate) mod rows;
 pub mod series;
 
-use api_common::anonymous::stands_in_for;
 use api_common::context::Context;
 use api_common::error::{HttpError, HttpResult};
 use api_common::list_reply::ListReply;
@@ -60,7 +59,7 @@ pub(crate) async fn list_requests(
 pub async fn add(State(context): State<Context>, tenants: Tenants, params: Params) -> HttpResult<Response> {
     check_tenant(&context, &tenants)?;
     let now_ns = context.clock().now_ns();
-    let includes_errors = includes_errors(&params) || stands_in_for(context.config(), "loki");
+    let includes_errors = includes_errors(&params) || context.config().file_product == "loki";
     let (range, params) = compile_in_turn(tenants.single()?, move || {
         check_log_query(params.get("query"), includes_errors)?;
         Ok::<_, HttpError>((check(&params, now_ns)?, params))

@@ -35,11 +35,6 @@ const LIVE_PUSHES: &[Action] = &[Push, RemoteWrite, PushOtlpMetrics];
 const OTHER_PUSHES: &[Action] = &[Import, ImportMetrics, PostAlerts];
 const DELETES: &[Action] = &[DeleteLogs, DeleteSeries, DeleteAllSeries, Delete];
 
-/// Whether the server stands in for `product`, such as `loki`, whose clients rely on its answers.
-pub fn stands_in_for(config: &Config, product: &str) -> bool {
-    config.trefoil.anonymous_permissions.iter().any(|name| name == product)
-}
-
 /// The names, the least trusted caller, the condition, and the actions. No row has [`ManageAccess`].
 const TABLE: &[Row] = &[
     // No file, or Trefoil's own. A scrape of `localhost` must not end when somebody becomes administrator.

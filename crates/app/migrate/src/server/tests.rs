@@ -467,6 +467,18 @@ fn callers_without_identity_get_the_permissions_of_the_product() {
 }
 
 #[test]
+fn the_product_of_a_file_does_not_depend_on_its_permissions() {
+    for (text, permissions, expected) in [
+        ("schema_config: {}", "push", "loki"),
+        ("storage: {trace: {backend: local}}", "all", "tempo"),
+        ("{}", "loki", "trefoil"),
+    ] {
+        let pair = format!("trefoil.anonymous_permissions={permissions}");
+        assert_eq!(load_text(text, &[pair.as_str()]).unwrap().config.file_product, expected, "{text}");
+    }
+}
+
+#[test]
 fn a_replacement_of_prometheus_always_lets_its_visitors_read() {
     let file = tempfile::NamedTempFile::new().unwrap();
     std::fs::write(file.path(), "scrape_configs: []").unwrap();

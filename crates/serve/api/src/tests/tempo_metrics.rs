@@ -113,7 +113,7 @@ async fn too_many_series_fail_unless_the_client_has_asked_for_a_part() {
     }
     let context = Context::with_store(Arc::new(MemoryStore::new()), Pool::new(1).unwrap());
     let mut config = config::Config::clone(context.config());
-    config.trefoil.anonymous_permissions.push("tempo".to_owned());
+    config.file_product = "tempo";
     let tempo = router_of(context.with(|parts| parts.core.config = Arc::new(config))).await;
     assert_eq!(get_json(&tempo, &url("query", PLAIN, "")).await.0["status"], "PARTIAL");
 }

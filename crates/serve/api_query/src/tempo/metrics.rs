@@ -7,7 +7,6 @@ use crate::tempo::params::{self, SINCE_DEFAULT_NS};
 use crate::tempo::reply_format::ReplyFormat;
 use crate::tempo::{engine, response_metrics};
 use crate::{QueryRequest, reader};
-use api_common::anonymous::stands_in_for;
 use api_common::error::{HttpError, HttpResult};
 use api_common::params::{check_steps, duration_ns};
 use base::unit::{HOUR_NS, MINUTE_NS, SECOND_NS};
@@ -87,7 +86,7 @@ async fn run(
     let accepts_part = series_max > 0
         || request.params.get("partial") == "true"
         || is_drilldown_breakdown(query_text(request))
-        || stands_in_for(request.context.config(), "tempo");
+        || request.context.config().file_product == "tempo";
     let options =
         ChartOptions { exemplars, series_max, accepts_part, completeness: request.missing.completeness() };
     let result = engine(request).chart(query, &options, &request.limits()).await?;
