@@ -125,6 +125,10 @@ impl Engines {
     #[must_use]
     pub fn with_stores(&self, stores: PerSignal<Arc<dyn Select>>) -> Self {
         let joined = query::join::Stores::new(stores.clone(), self.pool.clone(), self.clock.clone());
+        self.with_joined_stores(stores, &joined)
+    }
+
+    fn with_joined_stores(&self, stores: PerSignal<Arc<dyn Select>>, joined: &query::join::Stores) -> Self {
         Self {
             stores,
             logs: joined.logs(),

@@ -484,7 +484,7 @@ impl GroupEvaluator {
             error,
             warning: result
                 .unwrap_or_default()
-                .or_else(|| doubts.doubts().into_iter().next())
+                .or_else(|| doubts.reasons().into_iter().chain(doubts.doubts()).next())
                 .or_else(|| self.interval_warning())
                 .or_else(|| state?.late.warning())
                 .or_else(|| self.share.records.shared_budget_warning(&rule.definition))

@@ -87,7 +87,7 @@ impl Stores {
                 tracing::warn!(reason, "the result of a rule may be approximate");
             }
         });
-        Self { stores, pool, clock, completeness: None, accepts_part: false, notes }
+        Self { stores, pool, clock, completeness: None, accepts_part: true, notes }
     }
 
     /// Sets the sink that receives notes about the limitations of each result. Without it, only warnings are logged.
@@ -96,13 +96,14 @@ impl Stores {
         Self { notes, ..self }
     }
 
-    /// Makes joins report the traces that they may have missed. Rules only log them, because one long trace would freeze a rule.
+    /// Makes joins report the traces that they may have missed, instead of logging them.
     #[must_use]
     pub fn reporting_to(self, completeness: Completeness) -> Self {
         Self { completeness: Some(completeness), ..self }
     }
 
-    /// Sets whether the client has asked for a part. Otherwise a join fails if it is certain that it has missed a trace.
+    /// Sets whether the client has asked for a part. Otherwise a join fails if it is certain that it has missed a trace. Rules
+    /// accept a part, because a failure would also silence the alerts that the join has found.
     #[must_use]
     pub fn accepting_part(self, accepts_part: bool) -> Self {
         Self { accepts_part, ..self }

@@ -97,11 +97,14 @@ async fn failing_targets(store: &dyn Select, all: Selection) -> Result<HashSet<u
 }
 
 impl Engines {
-    /// The engines that report the doubts of their reads to `doubts`. Missing data still fails a query.
+    /// The engines that report the doubts of their reads, and the traces that a join has missed, to `doubts`. Missing data still
+    /// fails a query.
     pub(crate) fn reporting_doubts(&self, doubts: &PartialResponse) -> Self {
-        self.with_stores(self.stores.as_ref().map(|store| -> Arc<dyn Select> {
+        let stores = self.stores.as_ref().map(|store| -> Arc<dyn Select> {
             Arc::new(ReportingSelect { store: store.clone(), completeness: doubts.required_completeness() })
-        }))
+        });
+        let joined = query::join::Stores::new(stores.clone(), self.pool.clone(), self.clock.clone());
+        self.with_joined_stores(stores, &joined.reporting_to(doubts.completeness()))
     }
 
     /// The engines that also read the samples in `overlay`.

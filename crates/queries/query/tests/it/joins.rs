@@ -462,7 +462,7 @@ fn joins_follow_delayed_messages_or_say_so() {
                 (r#"{ trace:id in logql(count_over_time({service_name="pay"} [1m])) }"#, false),
             ] {
                 let partial = model::PartialResponse::default();
-                let stores = stores.clone().reporting_to(partial.completeness()).accepting_part(true);
+                let stores = stores.clone().reporting_to(partial.completeness());
                 let found = match logql::parse(query) {
                     Ok(_) => line_times(&stores, query, 2000).await.len(),
                     Err(_) => trace_ids(&stores, query).await.len(),
@@ -485,19 +485,16 @@ fn a_join_fails_if_it_has_missed_a_match() {
         request.pay_delays_ns = (30 * MINUTE_NS, 30 * MINUTE_NS);
     }
     block_on(async {
-        let of_rule = stores(&all, 0).await;
-        let of_request = of_rule.clone().reporting_to(model::PartialResponse::default().completeness());
-        for stores in [of_rule, of_request] {
-            for join in ["trace.status = error", r#"trace in logql({service_name="pay"})"#] {
-                let query = range_query(&format!(r#"{{service_name="web"}} | {join}"#), 2000);
-                let error = stores.logs().range(query, &Limits::default()).await.unwrap_err();
-                assert_eq!(error.kind(), ErrorKind::Limit, "{join}");
-                assert!(error.message().contains("too many to follow"), "{error}");
-            }
-            // These traces are as long, but have no match.
-            let unmatched = r#"{service_name="web"} | trace in logql({service_name="none"})"#;
-            assert!(line_times(&stores, unmatched, 2000).await.is_empty());
+        let stores = stores(&all, 0).await.accepting_part(false);
+        for join in ["trace.status = error", r#"trace in logql({service_name="pay"})"#] {
+            let query = range_query(&format!(r#"{{service_name="web"}} | {join}"#), 2000);
+            let error = stores.logs().range(query, &Limits::default()).await.unwrap_err();
+            assert_eq!(error.kind(), ErrorKind::Limit, "{join}");
+            assert!(error.message().contains("too many to follow"), "{error}");
         }
+        // These traces are as long, but have no match.
+        let unmatched = r#"{service_name="web"} | trace in logql({service_name="none"})"#;
+        assert!(line_times(&stores, unmatched, 2000).await.is_empty());
     });
 }
 
@@ -517,8 +514,8 @@ fn a_join_that_cannot_see_a_delay_notes_its_margin() {
         let last = all.last_mut().unwrap();
         (last.has_spans, last.pay_delays_ns) = (has_spans, (span_minutes * MINUTE_NS, 30 * MINUTE_NS));
         let found = block_on(async {
-            let stores = stores(&all, 0).await.accepting_part(true);
-            let stores = stores.with_notes(Arc::new(move |level, _| sender.try_send(level).unwrap()));
+            let stores =
+                stores(&all, 0).await.with_notes(Arc::new(move |level, _| sender.try_send(level).unwrap()));
             line_times(&stores, query, 2000).await.len()
         });
         let level = notes.try_iter().min().filter(|level| *level != NoteLevel::Scope || found < all.len());
