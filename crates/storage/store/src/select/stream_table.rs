@@ -133,7 +133,7 @@ mod tests {
     use std::sync::Arc;
 
     fn query(range: TimeRange, limit_bytes: u64) -> StreamQuery {
-        StreamQuery::new(Tenant::single(), Signal::Line, range, ByteBudget::new("query", limit_bytes))
+        StreamQuery::new(Tenant::single(), Signal::ALL[0], range, ByteBudget::new("query", limit_bytes))
     }
 
     /// Runs of a stream that has one every five minutes for `days`, collected within `limit_bytes`.
