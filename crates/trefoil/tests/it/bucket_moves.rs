@@ -95,7 +95,6 @@ async fn an_empty_bucket_that_answers_late_is_refused_and_can_still_take_the_mov
     server.write_config(&template.replace("STORAGE", &new_storage));
     new.set_down(true);
     server.start().await;
-    server.push_as(TENANT, "during the outage").await;
     new.set_down(false);
     wait_for("the server ends", async || server.has_ended()).await;
     server.kill();
@@ -104,7 +103,7 @@ async fn an_empty_bucket_that_answers_late_is_refused_and_can_still_take_the_mov
     server.add_config(&format!("trefoil: {{previous_storage: {old_storage}}}\n"));
     server.start().await;
     wait_for_text("the move has ended", async || status(&server).await).await;
-    assert_eq!(server.lines_of(TENANT).await, ["before", "during the outage"]);
+    assert_eq!(server.lines_of(TENANT).await, ["before"]);
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -46,10 +46,15 @@ async fn a_second_server_and_a_node_are_refused_before_they_change_anything() {
     let mut first = single_server("production", bucket.path());
     start_present(&mut first, bucket.path()).await;
     let revisions = bucket.path().join("cluster/installation");
-    let has_member = |path: &PathBuf| fs::read_to_string(path).is_ok_and(|text| text.contains("production"));
+    // A start stores its member and its retention in separate revisions.
+    let is_complete = |path: &PathBuf| {
+        let text = fs::read_to_string(path).unwrap_or_default();
+        let has_retention = text.split_once("in_force").is_some_and(|(_, rest)| rest.contains("total_bytes"));
+        text.contains("production") && has_retention
+    };
     let is_revision = |path: &&PathBuf| path.file_name().is_some_and(|name| name.len() == 20);
     wait_for("the server is in the record", async || {
-        files(&revisions).iter().filter(is_revision).any(has_member)
+        files(&revisions).iter().filter(is_revision).any(is_complete)
     })
     .await;
     let objects = || {
