@@ -49,6 +49,7 @@ pub const COLLECTION: &[&str] = &[
     "crates/sources/agent/",
     "crates/sources/logfile/",
     "crates/sources/stages/",
+    "crates/core/logline/",
     "crates/core/wire/src/otlp",
     "crates/ingestion/push_admission/",
 ];
@@ -176,6 +177,7 @@ pub const SUITES: &[Suite] = &[
         paths: &[
             QUERIES,
             &[
+                "crates/core/logline/",
                 "crates/core/wire/",
                 "crates/storage/page/",
                 "crates/storage/store/",
@@ -275,6 +277,7 @@ pub const SUITES: &[Suite] = &[
             "crates/sources/otel_processors/",
             "crates/sources/otel_receivers/",
             "crates/sources/stages/",
+            "crates/core/logline/",
             "crates/core/redact/",
             "docs/reference/collectors/",
             "tests/collectors/",

@@ -76,6 +76,7 @@ fn origins(target: &str) -> &'static [Origin] {
         "label_policy" => &[Tests("crates/access/auth/src/label_policy")],
         "token_file" => &[Files("crates/access/auth/src/token/golden", ".json")],
         "log_file" => &[Tests("crates/sources/logfile")],
+        "log_line" => &[Tests("crates/core/logline")],
         "long_query" => &[Tests("crates/serve/api_common/src/long_query")],
         "metric_file" => &[
             Files("crates/app/importer/golden/metric_files", ""),

@@ -1,14 +1,14 @@
 //! Recognises the header that a logger puts before a message: a timestamp, a level, or both.
 
-use crate::time::{TimePlace, own_time, parse};
+use crate::level::{LevelReader, LevelSource};
+use crate::time::own::{TimePlace, own_time};
+use crate::time::parse::parse;
+use model::log_level::{Ambiguity, LogLevel};
 
 /// A level is recognised only within this many bytes of the start of a line.
 const LEVEL_BYTES_MAX: usize = 100;
 /// Loggers pad a level with at most this many spaces.
 const PADDING_MAX: usize = 3;
-const ORDINARY_LEVELS: &[&str] = &["trace", "debug", "dbg", "fine", "info", "inf", "notice", "log"];
-const PROBLEM_LEVELS: &[&str] =
-    &["warn", "warning", "wrn", "error", "err", "fail", "severe", "crit", "critical", "fatal", "panic"];
 const METHODS: &[&[u8]] = &[b"GET /", b"POST /", b"PUT /", b"PATCH /", b"DELETE /", b"HEAD /", b"OPTIONS /"];
 
 /// The kind of an entry, as its first line tells it.
@@ -32,7 +32,19 @@ impl Header {
         if is_request(line) || time.is_some_and(|time| time.place == TimePlace::AccessLog) {
             return Self::Request;
         }
-        first_level(line).map_or(if time.is_some() { Self::Time } else { Self::Missing }, |(_, level)| level)
+        match LevelReader::standard().read(line) {
+            Some(found) if found.source == LevelSource::Status => Self::Request,
+            Some(found) if found.source.is_stated() => Self::of_level(found.level),
+            _ => match first_level(line) {
+                Some((_, level)) => Self::of_level(level),
+                None if time.is_some() => Self::Time,
+                None => Self::Missing,
+            },
+        }
+    }
+
+    fn of_level(level: LogLevel) -> Self {
+        if level >= LogLevel::Warn { Self::Problem } else { Self::Ordinary }
     }
 }
 
@@ -76,22 +88,18 @@ fn is_request(line: &[u8]) -> bool {
     METHODS.iter().any(|method| line.starts_with(method))
 }
 
-/// Returns the offset and kind of the first level in `line`. A word in capitals always counts. A word in
+/// Returns the first level in `line`, with its offset. A word in capitals always counts. A word in
 /// lower case counts only after `[` or `=`, or before `]` or `:`.
-fn first_level(line: &[u8]) -> Option<(usize, Header)> {
+fn first_level(line: &[u8]) -> Option<(usize, LogLevel)> {
     let head = &line[..line.len().min(LEVEL_BYTES_MAX)];
     let mut start = 0;
     for word in head.split(|byte| !byte.is_ascii_alphabetic()) {
-        let is_in = |levels: &[&str]| levels.iter().any(|level| word.eq_ignore_ascii_case(level.as_bytes()));
         let is_marked = word.iter().all(u8::is_ascii_uppercase)
             || (word.iter().all(u8::is_ascii_lowercase)
                 && (matches!(head[..start].last(), Some(b'[' | b'='))
                     || matches!(head.get(start + word.len()), Some(b']' | b':'))));
-        if is_marked && is_in(PROBLEM_LEVELS) {
-            return Some((start, Header::Problem));
-        }
-        if is_marked && is_in(ORDINARY_LEVELS) {
-            return Some((start, Header::Ordinary));
+        if is_marked && let Some(level) = LogLevel::of_word(word, Ambiguity::Medium) {
+            return Some((start, level));
         }
         start = (start + word.len() + 1).min(head.len());
     }

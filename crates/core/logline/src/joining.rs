@@ -9,13 +9,13 @@
 //! appended. For example, an error line (`Message`) may be followed by `java.io.IOException: closed`
 //! (`Exception`) and then by indented `at …` frames (`Trace`).
 
-use crate::colors::without_colors;
 use crate::continuation::{
     REPORT_END, REPORT_START, begins_banner, begins_crash, begins_report, begins_traceback, begins_with_tag,
     closes_bracket, ends_trace, exception_name, is_drawing, is_go_function, is_ruby_exception,
     is_script_location, is_trace_line, links_tracebacks, repeats_header, type_name,
 };
 use crate::header::{Header, has_header, is_header_of};
+use model::colours;
 
 /// The header of an entry lies within this many bytes.
 const HEADER_BYTES_MAX: usize = 512;
@@ -74,7 +74,7 @@ pub enum Part {
 impl Part {
     /// The part of an entry that begins with `line`.
     pub fn of_first(line: &[u8]) -> Self {
-        let line = &*without_colors(line);
+        let line = &*colours::remove(line);
         if line.starts_with(b"{") && line.trim_ascii_end().ends_with(b"}") {
             Self::Object
         } else if line.starts_with(QUERY_TIME) || line.starts_with(QUERY_USER) {
@@ -97,7 +97,7 @@ impl Part {
     /// The part of an entry after `line` was appended to it.
     #[must_use]
     pub fn after(self, line: &[u8]) -> Self {
-        let line = &*without_colors(line);
+        let line = &*colours::remove(line);
         match self {
             Self::Object | Self::Query | Self::Banner => self,
             Self::Report { is_enclosed } => {
@@ -130,15 +130,15 @@ impl Part {
     pub fn expects_more(self, entry: &[u8]) -> bool {
         match self {
             Self::Object => false,
-            Self::Message => Header::of(&without_colors(first_line(entry))) == Header::Problem,
+            Self::Message => Header::of(&colours::remove(first_line(entry))) == Header::Problem,
             _ => true,
         }
     }
 
     /// The relation of `line` to `entry`, which ends in this part.
     pub fn relation(self, entry: &[u8], line: &[u8]) -> Relation {
-        let first = &*without_colors(first_line(entry));
-        let line = &*without_colors(line);
+        let first = &*colours::remove(first_line(entry));
+        let line = &*colours::remove(line);
         let has_one_line = || memchr::memrchr(b'\n', entry).is_none();
         if line.trim_ascii().is_empty() {
             return Relation::Continues;
@@ -239,7 +239,7 @@ fn has_indented_body(entry: &[u8], first: &[u8]) -> bool {
     let has_further_lines = entry.trim_ascii_end().contains(&b'\n');
     has_further_lines
         || matches!(
-            without_colors(&entry[entry.len().saturating_sub(8)..]).last(),
+            colours::remove(&entry[entry.len().saturating_sub(8)..]).last(),
             Some(b'{' | b'[' | b'(' | b',')
         )
         || Header::of(first) != Header::Missing

@@ -1,4 +1,4 @@
-//! JSON as far as log files need it: members of objects, and where values end. Texts that are cut or invalid are read as far as they
+//! JSON as far as log lines need it: members of objects, and where values end. Texts that are cut or invalid are read as far as they
 //! go, so that a truncated line still has its time. The reader in `wire::go_json` rejects such texts.
 
 use std::ops::Range;
@@ -34,6 +34,11 @@ impl Nesting {
     pub fn is_open(self) -> bool {
         self.depth > 0 || self.is_in_string
     }
+}
+
+/// Whether `line` begins as an object with a member.
+pub fn begins_object(line: &[u8]) -> bool {
+    line.strip_prefix(b"{").is_some_and(|rest| rest.trim_ascii_start().starts_with(b"\""))
 }
 
 /// Names and values of the members of `object`, which begins with a brace.

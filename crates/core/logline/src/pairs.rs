@@ -1,60 +1,64 @@
-//! Finds the level of a logfmt line. Pairs are read up to the first syntax error.
+//! Finds the `key=value` pairs of a line, as logfmt has them. Other text between them is skipped, and so are strings in quotes.
 
-use crate::lines::level::fields::{LevelFields, is_separator};
+use crate::value::{Value, split_string};
 
-/// Returns the value of the key in `line` that ranks first in `fields`. Keys are compared without regard to
-/// case.
-pub fn find<'l>(line: &'l [u8], fields: &LevelFields) -> Option<&'l [u8]> {
-    let mut best: Option<(usize, &[u8])> = None;
-    let mut rest = line;
-    while let Some((key, value)) = take_pair(&mut rest) {
-        if let Some(position) = fields.position_ignore_case(key)
-            && best.is_none_or(|(first, _)| position < first)
-        {
-            best = Some((position, value));
-            if position == 0 {
-                break;
+/// Whether `line` begins with a pair.
+pub fn begins_with_pair(line: &[u8]) -> bool {
+    matches!(line.first(), Some(b'a'..=b'z' | b'A'..=b'Z' | b'_' | b'@'))
+        && line.iter().find(|byte| !is_key_byte(**byte)) == Some(&b'=')
+}
+
+fn is_key_byte(byte: u8) -> bool {
+    matches!(byte, b'a'..=b'z' | b'A'..=b'Z' | b'0'..=b'9' | b'_' | b'.' | b'-' | b'@' | 0x80..)
+}
+
+/// The keys and values of a line.
+pub struct Pairs<'l> {
+    rest: &'l [u8],
+    /// Whether text that belongs to no pair was skipped.
+    pub has_text: bool,
+}
+
+impl<'l> Pairs<'l> {
+    pub fn new(line: &'l [u8]) -> Self {
+        Self { rest: line, has_text: false }
+    }
+
+    /// Reads the value at the current position. A string without an end takes the rest of the line.
+    fn take_value(&mut self) -> Value<'l> {
+        if let Some(quoted) = self.rest.strip_prefix(b"\"") {
+            let (value, rest) = split_string(quoted).unwrap_or((quoted, b""));
+            self.rest = rest;
+            return Value::Quoted(value);
+        }
+        let length = self.rest.iter().position(|byte| *byte <= b' ').unwrap_or(self.rest.len());
+        let (value, rest) = self.rest.split_at(length);
+        self.rest = rest;
+        Value::Plain(value)
+    }
+}
+
+impl<'l> Iterator for Pairs<'l> {
+    type Item = (&'l [u8], Value<'l>);
+
+    fn next(&mut self) -> Option<Self::Item> {
+        loop {
+            let Some(at) = memchr::memchr2(b'=', b'"', self.rest) else {
+                self.has_text |= !self.rest.trim_ascii_start().is_empty();
+                return None;
+            };
+            let (before, sign) = self.rest.split_at(at);
+            let after_equals = sign.strip_prefix(b"=");
+            self.rest = after_equals.unwrap_or(sign);
+            let value = self.take_value();
+            let key_start = before.iter().rposition(|byte| !is_key_byte(*byte)).map_or(0, |at| at + 1);
+            let (gap, key) = before.split_at(key_start);
+            self.has_text |= gap.len() > 1;
+            // The parameters of a URL are no pairs.
+            let stands_alone = matches!(gap.last(), None | Some(..=b' ' | b'[' | b'(' | b',' | b'|'));
+            if after_equals.is_some() && stands_alone && !key.is_empty() {
+                return Some((key, value));
             }
         }
-    }
-    best.map(|(_, value)| value)
-}
-
-/// Reads the next key with its value; the value is empty when there is none. `None` at the end and at a syntax error:
-/// a quote or nothing before `=`, a quote or `=` in an unquoted value, a quoted value without an end. Escapes are not
-/// resolved, since no level contains one.
-fn take_pair<'l>(rest: &mut &'l [u8]) -> Option<(&'l [u8], &'l [u8])> {
-    let start = rest.iter().position(|byte| *byte > b' ')?;
-    let line = rest.get(start..)?;
-    let key_len = line.iter().position(|byte| is_separator(*byte)).unwrap_or(line.len());
-    let (key, tail) = line.split_at(key_len);
-    match tail.split_first() {
-        Some((b'=', value)) if !key.is_empty() => {
-            let (value, tail) = take_value(value)?;
-            *rest = tail;
-            Some((key, value))
-        }
-        Some((b'=' | b'"', _)) => None,
-        _ => {
-            *rest = tail;
-            Some((key, &[]))
-        }
-    }
-}
-
-/// Reads the value at the start of `text`. Returns it with the rest of the text.
-fn take_value(text: &[u8]) -> Option<(&[u8], &[u8])> {
-    let Some(quoted) = text.strip_prefix(b"\"") else {
-        let len = text.iter().position(|byte| is_separator(*byte)).unwrap_or(text.len());
-        let (value, tail) = text.split_at(len);
-        return (!matches!(tail.first(), Some(b'=' | b'"'))).then_some((value, tail));
-    };
-    let mut at = 0;
-    loop {
-        at += memchr::memchr2(b'"', b'\\', quoted.get(at..)?)?;
-        if quoted.get(at) == Some(&b'"') {
-            return Some((&quoted[..at], &quoted[at + 1..]));
-        }
-        at += 2;
     }
 }

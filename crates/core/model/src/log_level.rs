@@ -28,11 +28,11 @@ pub enum Ambiguity {
     Low,
     /// Few loggers use the word as a level, such as `alert`.
     Medium,
-    /// The word, such as `fine`, counts as a level only if it is the value of a level field.
+    /// The word, such as `note`, counts as a level only in a level field, or where a known format has its level.
     High,
 }
 
-const WORDS: [(&str, LogLevel, Ambiguity); 27] = [
+const WORDS: &[(&str, LogLevel, Ambiguity)] = &[
     ("info", LogLevel::Info, Ambiguity::Low),
     ("error", LogLevel::Error, Ambiguity::Low),
     ("warn", LogLevel::Warn, Ambiguity::Low),
@@ -57,9 +57,30 @@ const WORDS: [(&str, LogLevel, Ambiguity); 27] = [
     ("emerg", LogLevel::Fatal, Ambiguity::Medium),
     ("emergency", LogLevel::Fatal, Ambiguity::Medium),
     ("dpanic", LogLevel::Critical, Ambiguity::High),
-    ("fine", LogLevel::Debug, Ambiguity::High),
-    ("finer", LogLevel::Trace, Ambiguity::High),
-    ("finest", LogLevel::Trace, Ambiguity::High),
+    // java.util.logging.
+    ("fine", LogLevel::Debug, Ambiguity::Medium),
+    ("finer", LogLevel::Trace, Ambiguity::Medium),
+    ("finest", LogLevel::Trace, Ambiguity::Medium),
+    // Serilog and zerolog.
+    ("vrb", LogLevel::Trace, Ambiguity::Low),
+    ("ftl", LogLevel::Fatal, Ambiguity::Low),
+    ("pnc", LogLevel::Fatal, Ambiguity::Medium),
+    // The console of .NET.
+    ("trce", LogLevel::Trace, Ambiguity::Low),
+    ("dbug", LogLevel::Debug, Ambiguity::Low),
+    ("fail", LogLevel::Error, Ambiguity::Medium),
+    // The console of logrus.
+    ("trac", LogLevel::Trace, Ambiguity::Medium),
+    ("debu", LogLevel::Debug, Ambiguity::Medium),
+    ("erro", LogLevel::Error, Ambiguity::Medium),
+    ("fata", LogLevel::Fatal, Ambiguity::Medium),
+    ("pani", LogLevel::Fatal, Ambiguity::Medium),
+    // PostgreSQL and NestJS, MySQL, loguru, and PHP.
+    ("log", LogLevel::Info, Ambiguity::Medium),
+    ("note", LogLevel::Info, Ambiguity::High),
+    ("system", LogLevel::Info, Ambiguity::High),
+    ("success", LogLevel::Info, Ambiguity::High),
+    ("deprecated", LogLevel::Warn, Ambiguity::High),
 ];
 
 /// The level that a field states.
@@ -92,6 +113,28 @@ impl LogLevel {
         let (_, level, ambiguity) =
             WORDS.iter().find(|(name, ..)| word.eq_ignore_ascii_case(name.as_bytes()))?;
         (*ambiguity <= ambiguity_max).then_some(*level)
+    }
+
+    /// The level that klog, Android or MongoDB abbreviate to `letter`.
+    pub fn of_letter(letter: u8) -> Option<Self> {
+        Some(match letter {
+            b'V' => Self::Trace,
+            b'D' => Self::Debug,
+            b'I' => Self::Info,
+            b'W' => Self::Warn,
+            b'E' => Self::Error,
+            b'F' => Self::Fatal,
+            _ => return None,
+        })
+    }
+
+    /// The level of a request with the HTTP `status`. Envoy logs 0 if the client has disconnected.
+    pub fn of_status(status: u16) -> Self {
+        match status {
+            500.. => Self::Error,
+            0 | 400.. => Self::Warn,
+            _ => Self::Info,
+        }
     }
 
     /// Parses the word in a level field. The word may have ANSI colours, or a digit as in OpenTelemetry's

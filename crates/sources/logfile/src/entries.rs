@@ -1,14 +1,14 @@
 //! Entries of a log: a line with its time, and the lines that continue it.
 
-use crate::continuation::looks_like_continuation;
 use crate::encoding::Encoding;
-use crate::joining::{Part, Relation};
 use crate::lines::{LINE_BYTES_MAX, LineReader};
 use crate::open::{LogText, open};
 use crate::records::Records;
 use crate::spacing::FileSpacer;
 use crate::time::{Assumption, LineTimes, Survey, TimeSettings};
 use base::{Error, Result};
+use logline::continuation::looks_like_continuation;
+use logline::joining::{Part, Relation};
 use std::collections::HashMap;
 use std::path::Path;
 use std::sync::Arc;

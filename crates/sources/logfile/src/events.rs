@@ -6,9 +6,9 @@
 //! path, and emits each array element as one line. For `{"Records": [A, B]}` the path is `Records`, and the
 //! events are `A` and `B`. Other members of the wrapper are skipped.
 
-use crate::json::{Nesting, first_element, members};
 use crate::lines::LINE_BYTES_MAX;
-use crate::time::{own_time_of, time_of_object};
+use logline::json::{Nesting, first_element, members};
+use logline::time::json::{own_time_of, time_of as time_of_object};
 use std::collections::VecDeque;
 
 /// Longest character in UTF-8.

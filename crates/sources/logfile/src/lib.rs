@@ -8,16 +8,11 @@
 //! Everything is blocking and reads its input once, in bounded memory. Only files whose times leave out the year, or name day
 //! and month in an unclear order, are read a second time ([`survey_file`]).
 
-mod colors;
 pub mod content;
-mod continuation;
 pub mod encoding;
 pub mod entries;
 mod events;
 pub mod find;
-mod header;
-pub mod joining;
-mod json;
 pub mod lines;
 pub mod open;
 mod read_error;

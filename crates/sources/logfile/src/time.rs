@@ -1,27 +1,20 @@
-//! Times of log lines: where they occur in a line, how they are written, and which moments they mean.
+//! Times of log lines: where the lines of a file have them, and which moments they mean. `logline::time` parses them.
 
 mod assumption;
 mod calendar;
 mod finder;
-mod json;
 mod lines;
 mod live;
 mod local;
-mod names;
-mod own;
-mod parse;
 mod w3c;
-mod zone;
 
 pub use assumption::Assumption;
-pub use calendar::{Calendar, Date, DateOrder, Survey};
+pub use calendar::{Calendar, Survey};
 pub use finder::TimeFinder;
-pub(crate) use json::{own_time_of, time_of as time_of_object};
 pub use lines::LineTimes;
 pub use live::{LiveTimes, TimeOrigin, is_ahead_of_clock};
-pub use own::TimePlace;
-pub(crate) use own::own_time;
-pub use parse::{DateLayout, WrittenTime, parse};
+pub use logline::time::own::TimePlace;
+pub use logline::time::parse::{Date, DateLayout, DateOrder, WrittenTime, parse};
 
 use jiff::tz::TimeZone;
 

@@ -12,7 +12,7 @@ use super::{Flush, LineAge, Stage, StageContext};
 use crate::entry::{Entry, SourceId};
 use base::Clock;
 use base::unit::SECOND_NS;
-use logfile::joining::{Part, Relation};
+use logline::joining::{Part, Relation};
 use std::collections::HashMap;
 use times::SourceTimes;
 

@@ -1,54 +1,68 @@
-//! Finds the level of a JSON line: the first string value whose key is in `log_level_fields`. Nested objects
-//! are searched in the order of the text. If there is no such string, a numeric level or a field with a
-//! fallback name is used, but only in the outermost object. For example, `{"player":{"level":50}}` does not
-//! get the level `error`.
+//! Finds the level of a JSON line. The first of these counts:
 //!
-//! The parser is lenient, like Loki's. A syntax error after the level is ignored, and a syntax error before
-//! the level ends the search.
+//! 1. In the outermost object, the first level word under a name of `log_level_fields`. It ends the search.
+//! 2. There too, a number, or a word under another usual name. `{"player":{"level":50}}` is no error.
+//! 3. In nested objects, the first level word under a name of `log_level_fields`.
+//! 4. The status of a request.
+//!
+//! The parser is lenient: a syntax error ends the search, and all that was found before it counts.
 
-use crate::lines::level::fields::{LevelFields, RankedLevel};
-use model::log_level::{self, LogLevel};
-
-/// Whether `line` begins with `{` and ends with `}`, apart from white space.
-pub fn is_object(line: &[u8]) -> bool {
-    let is_space = |byte: &u8| matches!(byte, b'\t'..=b'\r' | b' ');
-    let first = line.iter().find(|byte| !is_space(byte));
-    first == Some(&b'{') && line.iter().rev().find(|byte| !is_space(byte)) == Some(&b'}')
-}
-
-/// The level in the fields of `line`. Searches `depth_max` levels of nested objects; 0 means all.
-pub fn find(line: &[u8], fields: &LevelFields, depth_max: usize) -> Option<LogLevel> {
-    let depth_max = if depth_max == 0 { DEPTH_MAX } else { depth_max.min(DEPTH_MAX) };
-    let mut search = Search { rest: line, fields, depth_max, other: None };
-    match search.object(1) {
-        Some(SearchResult::Level(value)) => LogLevel::of_value(value),
-        _ => search.other.map(|other| other.level),
-    }
-}
+use super::names::{LevelFields, RankedLevel};
+use crate::request::roles::RequestSigns;
+use crate::value::split_string;
+use model::colours;
+use model::log_level::LogLevel;
 
 /// Nested objects are searched at most this deep, whatever the settings say.
 const DEPTH_MAX: usize = 128;
+/// The keys under which Docker and Promtail's stage `pack` wrap a whole line.
+const WRAPPERS: [&[u8]; 2] = [b"log", b"_entry"];
+/// MongoDB begins each line so, and has the letter of the level in `s`.
+const MONGODB: &[u8] = br#"{"t":{"$date":"#;
 
-/// Result of searching one object.
-enum SearchResult<'l> {
-    Level(&'l [u8]),
-    NoLevel,
+/// The facts of a JSON line that decide its level.
+#[derive(Default)]
+pub struct Facts<'l> {
+    /// The level that a field states.
+    pub level: Option<LogLevel>,
+    pub request: RequestSigns,
+    /// A wrapped line, with its escapes.
+    pub wrapped: Option<&'l [u8]>,
+}
+
+/// Searches `depth_max` levels of nested objects in `line`; 0 means all.
+pub fn search<'l>(line: &'l [u8], fields: &LevelFields, depth_max: usize) -> Facts<'l> {
+    let mut search = Search {
+        rest: line,
+        fields,
+        depth_max: if depth_max == 0 { DEPTH_MAX } else { depth_max.min(DEPTH_MAX) },
+        is_mongodb: line.starts_with(MONGODB),
+        other: None,
+        nested: None,
+        facts: Facts::default(),
+    };
+    search.object(1, b"");
+    let level = search.facts.level.or(search.other.map(|other| other.level)).or(search.nested);
+    Facts { level, ..search.facts }
 }
 
 struct Search<'l, 'f> {
     rest: &'l [u8],
     fields: &'f LevelFields,
     depth_max: usize,
-    /// The best fallback level found so far. Finding one does not end the search.
+    is_mongodb: bool,
+    /// The best fallback level of the outermost object.
     other: Option<RankedLevel>,
+    nested: Option<LogLevel>,
+    facts: Facts<'l>,
 }
 
 impl<'l> Search<'l, '_> {
-    /// Searches the object at the current position; `None` when it is not valid JSON.
-    fn object(&mut self, depth: usize) -> Option<SearchResult<'l>> {
+    /// Searches the object at the current position, which is the value of `parent`. Returns `None` if the search is over.
+    fn object(&mut self, depth: usize, parent: &[u8]) -> Option<()> {
         self.expect(b'{')?;
         if self.token()? == b'}' {
-            return self.expect(b'}').map(|()| SearchResult::NoLevel);
+            return self.expect(b'}');
         }
         loop {
             self.expect(b'"')?;
@@ -58,34 +72,48 @@ impl<'l> Search<'l, '_> {
                 b'"' => {
                     self.expect(b'"')?;
                     let value = self.string_rest()?;
-                    if self.fields.position(key).is_some() && !log_level::is_number(value) {
-                        return Some(SearchResult::Level(value));
+                    let level = self.level_word(key, value);
+                    if depth == 1 && level.is_some() {
+                        self.facts.level = level;
+                        return None;
                     }
-                    self.note(depth, key, value);
-                }
-                b'{' if depth < self.depth_max => {
-                    if let level @ SearchResult::Level(_) = self.object(depth + 1)? {
-                        return Some(level);
+                    self.nested = self.nested.or(level);
+                    if depth == 1 && WRAPPERS.contains(&key) {
+                        self.facts.wrapped = Some(value);
                     }
+                    self.note(depth, parent, key, value);
                 }
+                b'{' if depth < self.depth_max => self.object(depth + 1, key)?,
                 b'{' | b'[' => self.skip_container()?,
                 _ => {
                     let value = self.scalar()?;
-                    self.note(depth, key, value);
+                    self.note(depth, parent, key, value);
                 }
             }
             match self.token()? {
                 b',' => self.expect(b',')?,
-                b'}' => return self.expect(b'}').map(|()| SearchResult::NoLevel),
-                _ => return None,
+                _ => return self.expect(b'}'),
             }
         }
     }
 
-    /// Considers a field of the outermost object as the fallback level.
-    fn note(&mut self, depth: usize, key: &[u8], value: &[u8]) {
-        if depth == 1 {
-            self.other = RankedLevel::better(self.other, self.fields.level(key, value));
+    fn level_word(&self, key: &[u8], value: &[u8]) -> Option<LogLevel> {
+        if self.is_mongodb && key == b"s" {
+            return LogLevel::of_letter(*value.first()?);
+        }
+        self.fields.position(key)?;
+        LogLevel::of_value(value).or_else(|| LogLevel::of_value(&colours::remove_from_json(value)))
+    }
+
+    /// Considers a field for the fallbacks.
+    fn note(&mut self, depth: usize, parent: &[u8], key: &[u8], value: &[u8]) {
+        if depth == 1
+            && let level @ Some(_) = self.fields.level(key, value)
+        {
+            self.other = RankedLevel::better(self.other, level);
+        }
+        if self.other.is_none() {
+            self.facts.request.note_nested(parent, key, value);
         }
     }
 
@@ -102,16 +130,9 @@ impl<'l> Search<'l, '_> {
 
     /// Reads a string after its opening quote. Returns its contents and consumes the closing quote.
     fn string_rest(&mut self) -> Option<&'l [u8]> {
-        let text = self.rest;
-        let mut at = 0;
-        loop {
-            at += memchr::memchr2(b'"', b'\\', text.get(at..)?)?;
-            if text.get(at) == Some(&b'"') {
-                self.rest = &text[at + 1..];
-                return Some(&text[..at]);
-            }
-            at += 2;
-        }
+        let (contents, rest) = split_string(self.rest)?;
+        self.rest = rest;
+        Some(contents)
     }
 
     /// Skips an object or array by counting brackets outside strings.

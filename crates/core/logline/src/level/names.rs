@@ -15,12 +15,18 @@ static OTHER_FIELDS: LazyLock<LevelFields> = LazyLock::new(|| {
 /// The level that one of the fields of a line states.
 #[derive(Clone, Copy, Debug)]
 pub struct RankedLevel {
+    /// The level.
     pub level: LogLevel,
     /// Whether the level is numeric, and the position of the field's name in the list. The lowest rank wins.
     rank: (bool, usize),
 }
 
 impl RankedLevel {
+    /// Whether the field states the level as a number.
+    pub fn is_number(self) -> bool {
+        self.rank.0
+    }
+
     /// Returns the level with the lower rank, or `first` on a tie.
     pub fn better(first: Option<Self>, second: Option<Self>) -> Option<Self> {
         first.into_iter().chain(second).min_by_key(|level| level.rank)
@@ -35,11 +41,6 @@ pub struct LevelFields {
     lengths: u64,
     /// One bit for the last letter of each name; see [`last_letter_bit`].
     last_letters: u64,
-}
-
-/// Whether `byte` separates keys and values in logfmt.
-pub fn is_separator(byte: u8) -> bool {
-    matches!(byte, b'=' | b'"' | 0..=b' ')
 }
 
 /// The bit for names that end with `byte`, the same for upper and lower case.
@@ -91,15 +92,5 @@ impl LevelFields {
             return None;
         }
         self.names.iter().position(|field| field.eq_ignore_ascii_case(name))
-    }
-
-    /// Whether `text` ends with a logfmt key that is in the list, whatever its case.
-    pub fn is_at_end_of(&self, text: &[u8]) -> bool {
-        let Some(last) = text.last() else { return false };
-        if self.last_letters & last_letter_bit(*last) == 0 || is_separator(*last) {
-            return false;
-        }
-        let start = text.iter().rposition(|byte| is_separator(*byte)).map_or(0, |separator| separator + 1);
-        self.position_ignore_case(&text[start..]).is_some()
     }
 }

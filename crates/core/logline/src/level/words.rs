@@ -1,26 +1,15 @@
 //! Finds the level of a line by the words in its text, ignoring case. The first level word that stands alone
 //! counts, as in Loki: `WARN retry after error 5` gives `warn`. Parts of paths and names, as in
-//! `/docs/error-codes`, do not count.
+//! `/docs/error-codes`, do not count, and neither do keys and their values.
 //!
 //! Most bytes of a line belong to no such word. Blocks of bytes are therefore searched for [`BIGRAMS`] first, and words
-//! are compared only where one is found. The same pass finds each `=`, so that most lines need not be parsed as logfmt.
+//! are compared only where one is found.
 
-use crate::lines::level::UNKNOWN;
-use crate::lines::level::fields::LevelFields;
+use model::log_level::{Ambiguity, LogLevel};
 use std::ops::Range;
 
-/// Words with their level.
-const WORDS: [(&str, &str); 9] = [
-    ("trace", "trace"),
-    ("debug", "debug"),
-    ("fatal", "fatal"),
-    ("critical", "critical"),
-    ("error", "error"),
-    ("err", "error"),
-    ("warning", "warn"),
-    ("warn", "warn"),
-    ("info", "info"),
-];
+/// The words that count in a sentence.
+const WORDS: [&str; 9] = ["trace", "debug", "fatal", "critical", "error", "err", "warning", "warn", "info"];
 
 /// Bytes that are searched at once.
 const BLOCK: usize = 32;
@@ -34,7 +23,7 @@ const SEVERE: &[u8] = b"SEVERE";
 const SEVERE_BIGRAM: [u8; 2] = *b"EV";
 
 /// Compares all pairs of a byte in `first` and the next byte of the line, in `second`. The result has a byte for each pair,
-/// not zero for a pair that is in [`BIGRAMS`], is [`SEVERE_BIGRAM`] or ends with `=`. Written so that the compiler vectorizes it.
+/// not zero for a pair that is in [`BIGRAMS`] or is [`SEVERE_BIGRAM`]. Written so that the compiler vectorizes it.
 #[inline(always)]
 fn find_bigrams(first: &[u8; BLOCK], second: &[u8; BLOCK]) -> [u8; BLOCK] {
     let mut found = [0; BLOCK];
@@ -45,8 +34,7 @@ fn find_bigrams(first: &[u8; BLOCK], second: &[u8; BLOCK]) -> [u8; BLOCK] {
             | (is_first(b'f') | is_first(b'w')) & is_second(b'a')
             | is_first(b'e') & is_second(b'b')
             | is_first(b'n') & is_second(b'f')
-            | u8::from(first[at] == SEVERE_BIGRAM[0]) & u8::from(second[at] == SEVERE_BIGRAM[1])
-            | is_second(b'=');
+            | u8::from(first[at] == SEVERE_BIGRAM[0]) & u8::from(second[at] == SEVERE_BIGRAM[1]);
     }
     found
 }
@@ -67,111 +55,57 @@ fn words_with_bigram(letter: u8) -> (Range<usize>, usize) {
 }
 
 /// The level that the words in `line` name.
-pub fn find(line: &[u8]) -> &'static str {
-    let mut search = Search { line, fields: None, found: None };
-    search.run();
-    search.level()
-}
-
-/// Like [`find`], but returns `None` if a key before a `=` is one of `fields`, ignoring case.
-pub fn find_without_field(line: &[u8], fields: &LevelFields) -> Option<&'static str> {
-    let mut search = Search { line, fields: Some(fields), found: None };
-    search.run().then(|| search.level())
-}
-
-struct Search<'l> {
-    line: &'l [u8],
-    /// The logfmt keys that end the search when one of them is found before a `=`.
-    fields: Option<&'l LevelFields>,
-    /// Level of the first word.
-    found: Option<&'static str>,
-}
-
-impl Search<'_> {
-    fn level(&self) -> &'static str {
-        self.found.unwrap_or(UNKNOWN)
-    }
-
-    /// Searches the whole line. Returns false when a field ended the search.
-    fn run(&mut self) -> bool {
-        match self.line.len().checked_sub(BLOCK + 1) {
-            Some(last) => {
-                for start in (0..last).step_by(BLOCK) {
-                    if !self.search_block(start) {
-                        return false;
-                    }
-                    // Most levels stand near the start. Only a field can still change the result.
-                    if self.found.is_some() {
-                        let line = self.line;
-                        let from = start + BLOCK;
-                        return memchr::memchr_iter(b'=', &line[from + 1..]).all(|at| self.check(from + at));
-                    }
-                }
-                // The last block may overlap the one before it: checking a position twice changes nothing.
-                self.search_block(last)
-            }
-            None => {
-                let is_candidate = |pair: &[u8]| {
-                    pair[1] == b'='
-                        || pair == SEVERE_BIGRAM
-                        || BIGRAMS.iter().any(|bigram| pair.eq_ignore_ascii_case(bigram))
-                };
-                let mut candidates = self.line.windows(2).enumerate().filter(|(_, pair)| is_candidate(pair));
-                candidates.all(|(at, _)| self.check(at))
-            }
-        }
-    }
-
-    /// Searches the block at `start`. At least one byte must follow the block.
-    #[inline(always)]
-    fn search_block(&mut self, start: usize) -> bool {
-        let chunk = |from: usize| self.line.get(from..).and_then(<[u8]>::first_chunk);
-        let (Some(first), Some(second)) = (chunk(start), chunk(start + 1)) else { return true };
-        let found = find_bigrams(first, second);
-        // Eight bytes at a time, of which each is 0 or 1.
-        let groups: [u64; BLOCK / 8] = std::array::from_fn(|at| {
-            found.as_chunks().0.get(at).map_or(0, |bytes| u64::from_le_bytes(*bytes))
-        });
-        if groups.iter().all(|group| *group == 0) {
-            return true;
-        }
-        for (group_start, mut group) in (start..).step_by(8).zip(groups) {
-            while group != 0 {
-                if !self.check(group_start + group.trailing_zeros() as usize / 8) {
-                    return false;
-                }
-                group &= group - 1;
-            }
-        }
-        true
-    }
-
-    /// Checks the candidate at `at`: a key before `=`, or a bigram of a word. Must be called in the order of the text,
-    /// because the first word counts. Returns false when the key is a field.
-    fn check(&mut self, at: usize) -> bool {
-        if self.line.get(at + 1) == Some(&b'=') {
-            return self.fields.is_none_or(|fields| !fields.is_at_end_of(&self.line[..=at]));
-        }
-        let (words, letters_before) = words_with_bigram(self.line[at]);
-        let Some(start) = at.checked_sub(letters_before).filter(|_| self.found.is_none()) else {
-            return true;
+pub fn find(line: &[u8]) -> Option<LogLevel> {
+    let Some(last) = line.len().checked_sub(BLOCK + 1) else {
+        let is_bigram = |pair: &[u8]| {
+            pair == SEVERE_BIGRAM || BIGRAMS.iter().any(|bigram| pair.eq_ignore_ascii_case(bigram))
         };
-        if self.line[start..].starts_with(SEVERE) {
-            self.found = stands_alone(self.line, start, start + SEVERE.len()).then_some("error");
-            return true;
-        }
-        self.found = WORDS[words].iter().find_map(|(word, level)| {
-            let end = start + word.len();
-            let is_word = self.line.get(start..end)?.eq_ignore_ascii_case(word.as_bytes());
-            (is_word && stands_alone(self.line, start, end)).then_some(*level)
-        });
-        true
-    }
+        let mut candidates = line.windows(2).enumerate().filter(|(_, pair)| is_bigram(pair));
+        return candidates.find_map(|(at, _)| level_at(line, at));
+    };
+    // The last block may overlap the one before it: checking a position twice changes nothing.
+    (0..last).step_by(BLOCK).find_map(|start| search_block(line, start)).or_else(|| search_block(line, last))
 }
 
-/// Characters that join words into paths and names. A colon joins a word only to the text before it: `error`
+/// Searches the block at `start`. At least one byte must follow the block.
+#[inline(always)]
+fn search_block(line: &[u8], start: usize) -> Option<LogLevel> {
+    let chunk = |from: usize| line.get(from..).and_then(<[u8]>::first_chunk);
+    let found = find_bigrams(chunk(start)?, chunk(start + 1)?);
+    // Eight bytes at a time, of which each is 0 or 1.
+    let groups: [u64; BLOCK / 8] =
+        std::array::from_fn(|at| found.as_chunks().0.get(at).map_or(0, |bytes| u64::from_le_bytes(*bytes)));
+    if groups.iter().all(|group| *group == 0) {
+        return None;
+    }
+    for (group_start, mut group) in (start..).step_by(8).zip(groups) {
+        while group != 0 {
+            if let Some(level) = level_at(line, group_start + group.trailing_zeros() as usize / 8) {
+                return Some(level);
+            }
+            group &= group - 1;
+        }
+    }
+    None
+}
+
+/// The level of the word that has its bigram at `at`.
+fn level_at(line: &[u8], at: usize) -> Option<LogLevel> {
+    let (words, letters_before) = words_with_bigram(line[at]);
+    let start = at.checked_sub(letters_before)?;
+    let text = &line[start..];
+    let is_next = |word: &&[u8]| text.get(..word.len()).is_some_and(|next| next.eq_ignore_ascii_case(word));
+    let word = if text.starts_with(SEVERE) {
+        SEVERE
+    } else {
+        WORDS[words].iter().map(|word| word.as_bytes()).find(is_next)?
+    };
+    stands_alone(line, start, start + word.len()).then(|| LogLevel::of_word(word, Ambiguity::Low))?
+}
+
+/// Characters that join words into paths, names and pairs. A colon joins a word only to the text before it: `error`
 /// does not count in `db:error`, but does in `error: no file`.
-const JOINTS: &[u8] = b"/\\-@%#&+~$";
+const JOINTS: &[u8] = b"/\\-@%#&+~$=";
 
 /// Whether `line[start..end]` is a word and no part of a longer word, path or name.
 fn stands_alone(line: &[u8], start: usize, end: usize) -> bool {
@@ -187,6 +121,8 @@ fn stands_alone(line: &[u8], start: usize, end: usize) -> bool {
     is_free_before
         && match behind {
             [] => true,
+            // A key of JSON, or of a printed dictionary.
+            [b'"' | b'\'', b':', ..] => false,
             [b'.', next, ..] => !is_word_byte(*next),
             [0xc2..=0xe3, ..] if begins_with_space(behind) => true,
             [next, ..] => !is_joined(*next),
@@ -204,3 +140,6 @@ fn begins_with_space(text: &[u8]) -> bool {
 fn is_word_byte(byte: u8) -> bool {
     byte == b'_' || char::from(byte).is_alphabetic() || byte.is_ascii_digit()
 }
+
+#[cfg(test)]
+mod tests;

@@ -1,8 +1,8 @@
 //! Finds the time of a line in the places where log formats put it, without knowledge of other lines.
 
-use super::finder::{has_date_and_time, has_fraction, is_sentence_word, time_at_start, times_inside};
 use super::json;
 use super::parse::{DateLayout, WrittenTime};
+use super::search::{has_date_and_time, has_fraction, is_sentence_word, time_at_start, times_inside};
 
 /// A time that is not at the start of its line begins within this many bytes.
 const PREFIX_BYTES_MAX: usize = 100;

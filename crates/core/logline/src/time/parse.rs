@@ -31,7 +31,7 @@ pub enum DateLayout {
     NoDate,
 }
 
-/// A time as it is written. [`super::Calendar`] adds the missing parts.
+/// A time as it is written. The calendar of `logfile` adds the missing parts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct WrittenTime {
     /// Parts of the date.
@@ -45,6 +45,67 @@ pub struct WrittenTime {
     pub ns: i64,
     /// The zone, if the text names one.
     pub zone: Option<WrittenZone>,
+}
+
+/// A date as a line states it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Date {
+    /// `None` if the line leaves the year out.
+    pub year: Option<i32>,
+    pub month: i32,
+    pub day: i32,
+}
+
+impl Date {
+    /// Takes the numbers of a [`WrittenTime`], in which a missing year is 0.
+    pub fn new(year: i32, month: i32, day: i32) -> Self {
+        Self { year: (year != 0).then_some(year), month, day }
+    }
+}
+
+/// Order of the numbers in a date.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum DateOrder {
+    /// `26/12/20`
+    YearMonthDay,
+    /// `12/20/2026`
+    MonthDayYear,
+    /// `20/12/2026`
+    DayMonthYear,
+}
+
+impl DateOrder {
+    /// All orders, the most common first.
+    pub const ALL: [Self; 3] = [Self::YearMonthDay, Self::MonthDayYear, Self::DayMonthYear];
+
+    /// The date of `time`, if it is valid in this order.
+    pub fn date_of(self, time: &WrittenTime) -> Option<Date> {
+        let [first, second, third] = time.date;
+        let [year, month, day] = match (time.layout, self) {
+            (DateLayout::ShortYear, Self::YearMonthDay) => [full_year(first), second, third],
+            (DateLayout::ShortYear, Self::MonthDayYear) => [full_year(third), first, second],
+            (DateLayout::ShortYear, Self::DayMonthYear) => [full_year(third), second, first],
+            (DateLayout::YearLast | DateLayout::TwoNumbers, Self::MonthDayYear) => [third, first, second],
+            (DateLayout::YearLast | DateLayout::TwoNumbers, Self::DayMonthYear) => [third, second, first],
+            (DateLayout::NameBetween, Self::DayMonthYear) => [full_year(third), second, first],
+            (DateLayout::NameBetween, Self::MonthDayYear) => [0, second, third],
+            (DateLayout::YearLast | DateLayout::TwoNumbers | DateLayout::NameBetween, Self::YearMonthDay) => {
+                return None;
+            }
+            _ => time.date,
+        };
+        is_month_and_day(month, day).then(|| Date::new(year, month, day))
+    }
+
+    /// The order that programs use most for dates that look like `time`.
+    pub fn usual_for(time: &WrittenTime) -> Self {
+        match (time.layout, time.separator) {
+            (DateLayout::ShortYear, b'.') => Self::DayMonthYear,
+            (DateLayout::ShortYear, _) => Self::YearMonthDay,
+            (DateLayout::YearLast, b'/') | (DateLayout::TwoNumbers, _) => Self::MonthDayYear,
+            _ => Self::DayMonthYear,
+        }
+    }
 }
 
 /// The range of plausible Unix timestamps. Those before September 2001 have fewer digits, and numbers past 2103 are unlikely to be times.
@@ -335,7 +396,7 @@ impl Cursor<'_> {
         let ns = clock.ns;
         let zone = clock.zone;
         let time = WrittenTime { layout, date, separator, ns, zone };
-        super::DateOrder::ALL.iter().any(|order| order.date_of(&time).is_some()).then_some(time)
+        DateOrder::ALL.iter().any(|order| order.date_of(&time).is_some()).then_some(time)
     }
 
     /// Parses the rest of `20 Dec 2026 …`, `20 Dec …` or `20 de dezembro de 2026 …` after the day.
@@ -361,10 +422,7 @@ impl Cursor<'_> {
                 let zone = clock.zone;
                 let layout = DateLayout::NameBetween;
                 let time = WrittenTime { layout, date, separator, ns, zone };
-                return super::DateOrder::ALL
-                    .iter()
-                    .any(|order| order.date_of(&time).is_some())
-                    .then_some(time);
+                return DateOrder::ALL.iter().any(|order| order.date_of(&time).is_some()).then_some(time);
             }
             _ => {
                 self.at = start;

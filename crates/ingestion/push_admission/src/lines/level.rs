@@ -1,17 +1,10 @@
-//! Detects the level of a log line. These sources are tried in order: `detected_level`, a stream label, metadata listed in
-//! `log_level_fields`, an OTLP severity number, a field of a JSON or logfmt line, other metadata, a known prefix, a word in the text. This
-//! runs for every line, so it allocates only to strip colour codes, and reads each byte at most once per method.
-
-mod fields;
-mod json;
-mod logfmt;
-mod prefix;
-mod words;
+//! Detects the level of a log line. These sources are tried in order: `detected_level`, a word in a stream label or in metadata listed in
+//! `log_level_fields`, an OTLP severity number, a field of a JSON or logfmt line, a number or another name in labels and metadata, and
+//! whatever else `logline` finds in the line.
 
 use crate::lines::metadata::{DETECTED_LEVEL, MetadataSet};
-use fields::{LevelFields, RankedLevel};
 use limits::Limits;
-use model::colours;
+use logline::{LevelReader, LevelSource, RankedLevel, RequestSigns};
 use model::log_level::{self, LogLevel};
 
 /// Level of lines in which none is detected.
@@ -23,9 +16,7 @@ const SEVERITY_NUMBER: &str = "severity_number";
 /// Level detection with the settings of a tenant.
 #[derive(Debug)]
 pub struct LevelDetector {
-    fields: LevelFields,
-    /// Depth of nested JSON objects that are searched; 0 means no limit.
-    json_depth_max: usize,
+    reader: LevelReader,
 }
 
 /// Metadata that can name the level of a line.
@@ -39,6 +30,8 @@ pub struct LevelHints<'s> {
     pub stated: Option<RankedLevel>,
     /// Value of `severity_number`.
     pub severity_number: Option<&'s [u8]>,
+    /// The level of the status, if the metadata describes a request.
+    pub of_status: Option<LogLevel>,
 }
 
 impl<'s> LevelHints<'s> {
@@ -53,6 +46,7 @@ impl<'s> LevelHints<'s> {
             field,
             stated: RankedLevel::better(shared.stated, self.stated),
             severity_number: shared.severity_number.or(self.severity_number),
+            of_status: self.of_status.or(shared.of_status),
         }
     }
 }
@@ -61,28 +55,29 @@ impl LevelDetector {
     /// A detector with the settings in `limits`; `None` when they turn detection off.
     pub fn new(limits: &Limits) -> Option<Self> {
         (limits.discover_log_levels && limits.allow_structured_metadata).then(|| Self {
-            fields: LevelFields::new(&limits.log_level_fields),
-            json_depth_max: limits.log_level_from_json_max_depth,
+            reader: LevelReader::new(&limits.log_level_fields, limits.log_level_from_json_max_depth),
         })
     }
 
     /// Finds the hints in `metadata`.
     pub fn hints<'s>(&self, metadata: &'s MetadataSet) -> LevelHints<'s> {
         let mut hints = LevelHints::default();
+        let mut request = RequestSigns::default();
         for (name, value) in metadata.iter() {
             if name == DETECTED_LEVEL.as_bytes() {
                 hints.detected = Some(value);
             } else if name == SEVERITY_NUMBER.as_bytes() {
                 hints.severity_number = Some(value).filter(|value| !value.is_empty());
             }
-            if let Some(position) = self.fields.position(name)
+            if let Some(position) = self.reader.fields().position(name)
                 && hints.field.is_none_or(|(first, _)| position < first)
             {
                 hints.field = Some((position, value));
             }
-            hints.stated = RankedLevel::better(hints.stated, self.fields.level(name, value));
+            hints.stated = RankedLevel::better(hints.stated, self.reader.fields().level(name, value));
+            request.note(name, value);
         }
-        hints
+        LevelHints { of_status: request.level(), ..hints }
     }
 
     /// The level of a line with `text`. `label` is the level that the labels of its stream name; `own` and `shared` are
@@ -104,36 +99,31 @@ impl LevelDetector {
         };
         let is_level =
             |value: &&[u8]| !log_level::is_number(value) && (canonical(value).is_some() || !is_error());
+        // pino-loki sends the number of the level as a label.
+        let label_number =
+            label.and_then(|value| LogLevel::of_field(b"level", value)).filter(|stated| stated.is_number);
+        let label = label.filter(|_| label_number.is_none());
         if let Some(word) = hints.detected.or(label).or_else(|| field.filter(is_level)) {
             return canonical(word).map_or(word, str::as_bytes);
         }
-        match (hints.severity_number, hints.stated) {
-            (Some(number), _) => severity_level(number).as_bytes(),
-            (None, Some(stated)) => self.of_fields(text).unwrap_or(stated.level.name()).as_bytes(),
-            (None, None) => field.unwrap_or_else(|| self.of_text(text).as_bytes()),
+        if let Some(number) = hints.severity_number {
+            return severity_level(number).as_bytes();
         }
+        let stated = label_number.map(|stated| stated.level).or(hints.stated.map(|stated| stated.level));
+        if let Some(number) = field.filter(|_| stated.is_none()) {
+            return number;
+        }
+        let level = match self.reader.read(text) {
+            Some(found) if found.source == LevelSource::Field => Some(found.level),
+            Some(found) if found.source != LevelSource::Word => stated.or(Some(found.level)),
+            found => stated.or(hints.of_status).or(found.map(|found| found.level)),
+        };
+        level.map_or(UNKNOWN, LogLevel::name).as_bytes()
     }
 
-    /// The level in the fields of a JSON or logfmt line.
-    fn of_fields(&self, text: &[u8]) -> Option<&'static str> {
-        if json::is_object(text) {
-            json::find(text, &self.fields, self.json_depth_max).map(LogLevel::name)
-        } else {
-            logfmt::find(&colours::remove(text), &self.fields).and_then(canonical)
-        }
-    }
-
-    /// The level that the text of a line names.
+    /// The level that the text of a line tells.
     pub fn of_text(&self, text: &[u8]) -> &'static str {
-        if json::is_object(text) {
-            let level = json::find(text, &self.fields, self.json_depth_max);
-            return level.map_or_else(|| words::find(&colours::remove_from_json(text)), LogLevel::name);
-        }
-        let text = &*colours::remove(text);
-        prefix::find(text)
-            .or_else(|| words::find_without_field(text, &self.fields))
-            .or_else(|| logfmt::find(text, &self.fields).and_then(canonical))
-            .unwrap_or_else(|| words::find(text))
+        self.reader.read(text).map_or(UNKNOWN, |found| found.level.name())
     }
 }
 

@@ -1,9 +1,10 @@
-//! Ranks log lines by level, to decide what a full outbox drops first. A rough guess is enough, because
-//! servers detect levels themselves.
+//! Ranks log lines by level, to decide what a full outbox drops first.
 
-use super::level_words::{Level, named_level, words};
+use super::level_words::named_level;
 use super::record::Importance;
-use model::{LabelsRef, RowRef, colours};
+use logline::LevelReader;
+use model::log_level::LogLevel;
+use model::{LabelsRef, RowRef};
 
 /// Importance of a line by its level.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -19,9 +20,6 @@ pub enum LevelClass {
 /// Number of ranks: three importances times three level classes.
 pub const RANKS: u8 = 9;
 
-/// Bytes at the start of a line in which its level is searched.
-const SEARCHED_BYTES: usize = 256;
-
 /// Returns the order in which lines are dropped, 0 first. The importance of the source counts first, then the
 /// level.
 pub fn rank(importance: Importance, class: LevelClass) -> u8 {
@@ -30,13 +28,12 @@ pub fn rank(importance: Importance, class: LevelClass) -> u8 {
 
 /// Class of a line of the stream `labels`.
 pub fn class_of(labels: LabelsRef<'_>, row: &RowRef<'_>) -> LevelClass {
-    let text = named_level(labels, row).unwrap_or(&row.body[..row.body.len().min(SEARCHED_BYTES)]);
-    // `LOG_ERR` names a level, but `trace_id` does not.
-    let level_of = |(_, word): (usize, &[u8])| Level::of_word(word.rsplit(|byte| *byte == b'_').next()?);
-    match words(&colours::remove(text)).find_map(level_of) {
-        Some(Level::Debug) => LevelClass::Debug,
-        Some(Level::Warning | Level::Error) => LevelClass::Warning,
-        Some(Level::Info) | None => LevelClass::Info,
+    let named = named_level(labels, row).and_then(|value| LogLevel::of_field(b"level", value));
+    let of_text = || Some(LevelReader::standard().read(row.body)?.level);
+    match named.map(|stated| stated.level).or_else(of_text) {
+        Some(LogLevel::Trace | LogLevel::Debug) => LevelClass::Debug,
+        Some(LogLevel::Info) | None => LevelClass::Info,
+        Some(LogLevel::Warn | LogLevel::Error | LogLevel::Critical | LogLevel::Fatal) => LevelClass::Warning,
     }
 }
 

@@ -1,43 +1,8 @@
-//! Words that name the level of a log line. Each caller has its own rule for ambiguous lines, because the cost of a wrong guess
-//! differs between callers.
+//! Finds the level that the labels or the metadata of a log line name.
 
 use model::log_fields::{self, Readers};
-use model::log_level::{self, Ambiguity, LogLevel};
+use model::log_level;
 use model::{DETECTED_LEVEL, LabelsRef, RowRef};
-
-/// Level of a line.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Level {
-    /// Debug and trace.
-    Debug,
-    Info,
-    Warning,
-    /// Errors and worse.
-    Error,
-}
-
-impl Level {
-    /// The level that `word` names.
-    pub fn of_word(word: &[u8]) -> Option<Self> {
-        LogLevel::of_word(word, Ambiguity::Medium).map(Self::from)
-    }
-
-    /// Like [`Level::of_word`], without words such as `alert` and `verbose`.
-    pub fn of_common_word(word: &[u8]) -> Option<Self> {
-        LogLevel::of_word(word, Ambiguity::Low).map(Self::from)
-    }
-}
-
-impl From<LogLevel> for Level {
-    fn from(level: LogLevel) -> Self {
-        match level {
-            LogLevel::Trace | LogLevel::Debug => Self::Debug,
-            LogLevel::Info => Self::Info,
-            LogLevel::Warn => Self::Warning,
-            LogLevel::Error | LogLevel::Critical | LogLevel::Fatal => Self::Error,
-        }
-    }
-}
 
 /// The labels, metadata and fields in which `reader` looks for the level, in order of precedence.
 pub fn level_names(reader: Readers) -> impl Iterator<Item = &'static str> {
@@ -63,15 +28,4 @@ pub fn named_level<'a>(labels: LabelsRef<'a>, row: &RowRef<'a>) -> Option<&'a [u
 /// Whether `word` is one of `names`, ignoring case.
 pub fn is_among(word: &[u8], names: &[&str]) -> bool {
     names.iter().any(|name| word.eq_ignore_ascii_case(name.as_bytes()))
-}
-
-/// The words of `text`, each with its start.
-pub fn words(text: &[u8]) -> impl Iterator<Item = (usize, &[u8])> {
-    text.split(|byte| !byte.is_ascii_alphanumeric() && *byte != b'_')
-        .scan(0, |next, word| {
-            let start = *next;
-            *next += word.len() + 1;
-            Some((start, word))
-        })
-        .filter(|(_, word)| !word.is_empty())
 }

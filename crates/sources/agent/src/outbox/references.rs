@@ -4,12 +4,13 @@
 //! follows a path of protobuf field numbers instead. Memory is bounded by keeping two generations of ids.
 //! When the newer one is full, it replaces the older one.
 
-use super::level_words::{Level, is_among, level_name_rank, level_names, words};
+use super::level_words::{is_among, level_name_rank, level_names};
 use super::{CLIENT_TENANT, Content, Part, Protocol, SignalRequest};
 use crate::spans::{each_field, fields_of};
+use logline::LevelReader;
 use model::log_fields::LINES;
 use model::log_level::LogLevel;
-use model::{Batch, Labels, LabelsRef, Tenant, colours};
+use model::{Batch, Labels, LabelsRef, Tenant};
 use otel_processors::steps::tail::trace_key;
 use parking_lot::Mutex;
 use query_shared::join::trace_id;
@@ -106,7 +107,8 @@ fn in_line(fields: [LabelsRef<'_>; 2], text: &[u8], found: &mut TraceSink<'_>) {
     let named = fields.iter().flat_map(|labels| labels.pairs()).filter(|(name, _)| is_level_name(name));
     let level = named.filter_map(|(name, value)| level_of_field(name, value)).max();
     // The text is searched for a level only if neither a level field nor a severity number is present.
-    let is_error = level.or_else(|| (severity == 0).then(|| level_of_text(text))?) == Some(Level::Error);
+    let of_text = || Some(LevelReader::standard().read(text)?.level);
+    let is_error = level.or_else(|| (severity == 0).then(of_text)?) >= Some(LogLevel::Error);
     if is_error || severity >= ERROR_SEVERITY {
         ids.iter().flatten().for_each(|id| found(id));
     }
@@ -118,25 +120,8 @@ fn is_level_name(name: &[u8]) -> bool {
 
 /// Returns the level that a field states. Callers take the highest of all fields, because keeping a trace
 /// unnecessarily costs little.
-fn level_of_field(name: &[u8], value: &[u8]) -> Option<Level> {
-    LogLevel::of_field(name, value).map(|stated| stated.level.into())
-}
-
-/// The highest level in a field such as `level=error`, or else the first word that is a level.
-fn level_of_text(text: &[u8]) -> Option<Level> {
-    let text = &*colours::remove(text);
-    let mut of_fields = None;
-    let mut first = None;
-    let mut previous = &text[..0];
-    for (_, word) in words(text) {
-        if is_level_name(previous) {
-            of_fields = of_fields.max(level_of_field(previous, word));
-        } else if first.is_none() && !word.eq_ignore_ascii_case(trace_id::ANY_LABEL.as_bytes()) {
-            first = Level::of_word(word);
-        }
-        previous = word;
-    }
-    of_fields.or(first)
+fn level_of_field(name: &[u8], value: &[u8]) -> Option<LogLevel> {
+    LogLevel::of_field(name, value).map(|stated| stated.level)
 }
 
 fn in_request(request: &SignalRequest, found: &mut TraceSink<'_>) -> Result<(), WireError> {

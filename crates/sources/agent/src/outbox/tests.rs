@@ -267,7 +267,8 @@ fn a_trace_id_does_not_make_a_line_the_first_to_drop() {
     for (text, expected) in [
         ("trace_id=1 level=error", Warning),
         ("trace_id=1 paid", Info),
-        ("LOG_ERR full", Warning),
+        ("ERRO[0003] full", Warning),
+        (r#"::1 - - [04/Jan/2027:09:01:45 +0000] "GET /?debug=1 HTTP/1.1" 500 0"#, Warning),
         ("TRACE no error", Debug),
     ] {
         let row = model::RowRef { ts_ns: 0, body: text.as_bytes(), metadata: model::LabelsRef::EMPTY };

@@ -1,6 +1,6 @@
 //! Assumptions made when the timestamps of a file are ambiguous.
 
-use super::zone::Abbreviation;
+use logline::time::zone::Abbreviation;
 use std::fmt;
 
 /// An interpretation that was chosen without evidence from the file. Its text completes a sentence about the file.

@@ -13,90 +13,29 @@
 use super::TimeSettings;
 use super::assumption::Assumption;
 use super::local::{LocalClock, Moments};
-use super::parse::{DateLayout, WrittenTime, full_year, is_month_and_day};
-use super::zone::{Region, WrittenZone};
 use base::unit::{DAY_NS, HOUR_NS, MINUTE_NS, SECOND_NS};
 use jiff::tz::TimeZone;
+use logline::time::parse::{Date, DateLayout, DateOrder, WrittenTime};
+use logline::time::zone::{Region, WrittenZone};
 
 /// Clocks of other hosts may be this much ahead.
 const AHEAD_NS_MAX: i64 = DAY_NS;
 /// If the last line is newer than this, the file is assumed to be still being written.
 const LIVE_NS_MAX: i64 = MINUTE_NS;
 
-/// A date as a line states it.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Date {
-    /// `None` if the line leaves the year out.
-    pub year: Option<i32>,
-    pub month: i32,
-    pub day: i32,
+/// Days since 1970 of the month and day of `date` in `year`.
+fn unix_day_in(date: Date, year: i32) -> i64 {
+    days_since_1970(year, date.month, date.day)
 }
 
-impl Date {
-    /// Takes the numbers of a [`WrittenTime`], in which a missing year is 0.
-    pub fn new(year: i32, month: i32, day: i32) -> Self {
-        Self { year: (year != 0).then_some(year), month, day }
-    }
-
-    /// Days since 1970 of this month and day in `year`.
-    fn unix_day_in(self, year: i32) -> i64 {
-        days_since_1970(year, self.month, self.day)
-    }
-
-    /// Days since 1970. Dates without a year lie long before all others, but keep their order.
-    fn unix_day(self) -> i64 {
-        self.unix_day_in(self.year.unwrap_or(0))
-    }
-
-    /// Position of the day for [`PeriodCounter::years`].
-    fn position_in_year(self) -> i64 {
-        i64::from((self.month - 1) * 31 + self.day - 1)
-    }
+/// Days since 1970. Dates without a year lie long before all others, but keep their order.
+fn unix_day(date: Date) -> i64 {
+    unix_day_in(date, date.year.unwrap_or(0))
 }
 
-/// Order of the numbers in a date.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum DateOrder {
-    /// `26/12/20`
-    YearMonthDay,
-    /// `12/20/2026`
-    MonthDayYear,
-    /// `20/12/2026`
-    DayMonthYear,
-}
-
-impl DateOrder {
-    /// All orders, the most common first.
-    pub const ALL: [Self; 3] = [Self::YearMonthDay, Self::MonthDayYear, Self::DayMonthYear];
-
-    /// The date of `time`, if it is valid in this order.
-    pub fn date_of(self, time: &WrittenTime) -> Option<Date> {
-        let [first, second, third] = time.date;
-        let [year, month, day] = match (time.layout, self) {
-            (DateLayout::ShortYear, Self::YearMonthDay) => [full_year(first), second, third],
-            (DateLayout::ShortYear, Self::MonthDayYear) => [full_year(third), first, second],
-            (DateLayout::ShortYear, Self::DayMonthYear) => [full_year(third), second, first],
-            (DateLayout::YearLast | DateLayout::TwoNumbers, Self::MonthDayYear) => [third, first, second],
-            (DateLayout::YearLast | DateLayout::TwoNumbers, Self::DayMonthYear) => [third, second, first],
-            (DateLayout::NameBetween, Self::DayMonthYear) => [full_year(third), second, first],
-            (DateLayout::NameBetween, Self::MonthDayYear) => [0, second, third],
-            (DateLayout::YearLast | DateLayout::TwoNumbers | DateLayout::NameBetween, Self::YearMonthDay) => {
-                return None;
-            }
-            _ => time.date,
-        };
-        is_month_and_day(month, day).then(|| Date::new(year, month, day))
-    }
-
-    /// The order that programs use most for dates that look like `time`.
-    fn usual_for(time: &WrittenTime) -> Self {
-        match (time.layout, time.separator) {
-            (DateLayout::ShortYear, b'.') => Self::DayMonthYear,
-            (DateLayout::ShortYear, _) => Self::YearMonthDay,
-            (DateLayout::YearLast, b'/') | (DateLayout::TwoNumbers, _) => Self::MonthDayYear,
-            _ => Self::DayMonthYear,
-        }
-    }
+/// Position of the day for [`PeriodCounter::years`].
+fn position_in_year(date: Date) -> i64 {
+    i64::from((date.month - 1) * 31 + date.day - 1)
 }
 
 /// Counts year or day rollovers in a sequence of timestamps that omit the year or the day.
@@ -171,8 +110,8 @@ impl OrderEvidence {
             self.invalid += 1;
             return;
         };
-        self.years.next(date.position_in_year());
-        if self.last_date.is_some_and(|last| last != date && date.unix_day() < last.unix_day()) {
+        self.years.next(position_in_year(date));
+        if self.last_date.is_some_and(|last| last != date && unix_day(date) < unix_day(last)) {
             self.backward += 1;
         }
         self.last_date = Some(date);
@@ -183,10 +122,10 @@ impl OrderEvidence {
     fn newest_day(&self, latest_day: i64, may_lack_year: bool) -> Option<i64> {
         let date = self.last_date?;
         if date.year.is_some() || !may_lack_year {
-            return Some(date.unix_day());
+            return Some(unix_day(date));
         }
         let latest_year = latest_year(latest_day.saturating_mul(DAY_NS));
-        let days = (latest_year - 1..=latest_year).map(|year| date.unix_day_in(year));
+        let days = (latest_year - 1..=latest_year).map(|year| unix_day_in(date, year));
         days.filter(|day| *day <= latest_day).max()
     }
 }
@@ -218,7 +157,7 @@ impl Survey {
             DateLayout::Unix | DateLayout::Complete => return,
             DateLayout::NoYear => {
                 let [_, month, day] = time.date;
-                self.years.next(Date { year: None, month, day }.position_in_year());
+                self.years.next(position_in_year(Date { year: None, month, day }));
             }
             DateLayout::NoDate => drop(self.days.next(time.ns)),
             DateLayout::YearLast
@@ -304,7 +243,7 @@ fn days_since_1970(year: i32, month: i32, day: i32) -> i64 {
 /// Days between a Unix time and a date. A date without a year is taken to be in the year of that time.
 pub fn days_between(unix_ns: i64, date: Date) -> u64 {
     let year = date.year.unwrap_or_else(|| latest_year(unix_ns.saturating_sub(AHEAD_NS_MAX)));
-    date.unix_day_in(year).abs_diff(unix_ns.div_euclid(DAY_NS))
+    unix_day_in(date, year).abs_diff(unix_ns.div_euclid(DAY_NS))
 }
 
 /// Year of the newest possible line.
@@ -418,7 +357,7 @@ impl Calendar {
     /// Sets the date and time of day from which lines without a date continue.
     pub fn begin_day(&mut self, time: &WrittenTime) {
         if let Some(date) = self.order.date_of(time).filter(|date| date.year.is_some()) {
-            self.first_day = Some(date.unix_day());
+            self.first_day = Some(unix_day(date));
             self.days = PeriodCounter::days();
             self.days.next(time.ns);
         }
@@ -445,7 +384,7 @@ impl Calendar {
             self.infer_day(time.ns)
         } else {
             let date = self.order.date_of(time)?;
-            date.unix_day_in(date.year.unwrap_or_else(|| self.infer_year(date, time.ns)))
+            unix_day_in(date, date.year.unwrap_or_else(|| self.infer_year(date, time.ns)))
         };
         let ts_ns = self.moment(day.checked_mul(DAY_NS)?.checked_add(time.ns)?, time.zone);
         self.note_order(ts_ns);
@@ -478,7 +417,7 @@ impl Calendar {
 
     /// Year of the next line, whose date has none.
     fn infer_year(&mut self, date: Date, time_of_day_ns: i64) -> i32 {
-        let passed = self.years.next(date.position_in_year()) as i32;
+        let passed = self.years.next(position_in_year(date)) as i32;
         match self.first_year {
             Some(first) => first + passed,
             None => self.newest_year(date, time_of_day_ns),
@@ -547,7 +486,7 @@ impl Calendar {
         let latest_ns = self.latest_ns.saturating_add(AHEAD_NS_MAX);
         let is_possible = |year: &i32| {
             let has_day = (date.month, date.day) != (2, 29) || is_leap_year(*year);
-            has_day && date.unix_day_in(*year) * DAY_NS + time_of_day_ns <= latest_ns
+            has_day && unix_day_in(date, *year) * DAY_NS + time_of_day_ns <= latest_ns
         };
         // Leap years are at most eight years apart.
         (self.latest_year - 9..=self.latest_year).rev().find(is_possible).unwrap_or(self.latest_year)

@@ -8,12 +8,15 @@
 //! result to tell a line's own timestamp from other times in it.
 
 use super::assumption::Assumption;
-use super::calendar::{Date, days_between};
-use super::parse::{DateLayout, WrittenTime, parse};
-use super::zone::{self, WrittenZone};
-use super::{json, names};
-use crate::colors::without_colors;
-use crate::continuation::looks_like_continuation;
+use super::calendar::days_between;
+use logline::continuation::looks_like_continuation;
+use logline::time::parse::{Date, DateLayout, WrittenTime, parse};
+use logline::time::search::{
+    has_date_and_time, has_fraction, is_sentence_word, time_at_start, times_inside, words_in,
+};
+use logline::time::zone::WrittenZone;
+use logline::time::{json, names};
+use model::colours;
 
 /// Times are searched in this many bytes of a line.
 const SEARCHED_BYTES: usize = 512;
@@ -28,14 +31,6 @@ const UNTIMED_MAX: usize = 30;
 /// A number after the time, such as `+07`, is certainly a zone offset if it is the same in at least this many
 /// lines. With fewer lines, reading it as one is reported as an assumption.
 const SURE_LINES: usize = 10;
-/// Prefixes of level names. Any other word before a timestamp is treated as message text.
-const LEVELS: &[&[u8]] = &[
-    b"trace", b"debug", b"verbose", b"info", b"notice", b"warn", b"err", b"crit", b"fatal", b"alert",
-    b"emerg",
-];
-/// Words before a time at the start of a line.
-const LABELS: &[&[u8]] = &[b"Time: ", b"time: ", b"Date: ", b"date: ", b"Timestamp: ", b"timestamp: "];
-
 /// Place of the time in a line.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Place {
@@ -94,7 +89,7 @@ impl TimeFinder {
     pub fn learn<'a>(lines: impl IntoIterator<Item = &'a [u8]>) -> Self {
         let mut sample = Sample::default();
         for line in lines {
-            sample.add(&without_colors(line));
+            sample.add(&colours::remove(line));
         }
         let has_only_mentions = sample.mentioned == sample.timed;
         // A *mention* is a time inside a sentence. `are_rare` means that all times are mentions, and that at
@@ -150,7 +145,7 @@ impl TimeFinder {
     /// The time of `line`, or `None` if the line has none of its own.
     pub fn find(&self, line: &[u8]) -> Option<WrittenTime> {
         let layout = self.layout?;
-        let mut time = self.find_in(&without_colors(line), layout)?;
+        let mut time = self.find_in(&colours::remove(line), layout)?;
         if self.has_numbers_behind && matches!(time.zone, Some(WrittenZone::Hours(_))) {
             time.zone = None;
         }
@@ -284,11 +279,6 @@ fn most_frequent<T: Copy>(counts: &[(T, usize)]) -> Option<T> {
     counts.iter().rev().max_by_key(|(_, count)| *count).map(|(value, _)| *value)
 }
 
-/// Whether `layout` has both a date and a time of day in a form that other text at the start of a line is unlikely to have.
-pub(super) fn has_date_and_time(layout: DateLayout) -> bool {
-    !matches!(layout, DateLayout::Unix | DateLayout::TwoNumbers | DateLayout::NoDate)
-}
-
 /// Whether `text` before a time is a level, a number or a name, and not the start of a message.
 fn is_head(text: &[u8]) -> bool {
     words_in(text) <= HEAD_WORDS_MAX && !text.iter().any(|byte| matches!(byte, b'"' | b'\'' | b'=' | b'`'))
@@ -299,24 +289,6 @@ fn is_mentioned(line: &[u8], time: &WrittenTime) -> bool {
     let found = times_inside(line, SEARCHED_BYTES).find(|(_, other)| other == time);
     let Some(before) = found.and_then(|(at, _)| line[..at].strip_suffix(b" ")) else { return false };
     before.trim_ascii_end().rsplit(|byte| matches!(byte, b' ' | b'(')).next().is_some_and(is_sentence_word)
-}
-
-/// Whether `word` belongs to a sentence, and is no level, number or name in brackets.
-pub(super) fn is_sentence_word(word: &[u8]) -> bool {
-    let word = word.strip_suffix(b":").unwrap_or(word);
-    // Python puts only a colon between the name of the logger and the message.
-    let word = word.rsplit(|byte| *byte == b':').next().unwrap_or_default();
-    let is_level =
-        |level: &&[u8]| word.get(..level.len()).is_some_and(|start| start.eq_ignore_ascii_case(level));
-    word.iter().all(u8::is_ascii_alphabetic)
-        && word.last().is_some_and(u8::is_ascii_lowercase)
-        && !LEVELS.iter().any(is_level)
-}
-
-/// Number of words in `text`.
-fn words_in(text: &[u8]) -> usize {
-    let is_gap = |byte: &u8| matches!(byte, b' ' | b'\t' | b',' | b';' | b'|');
-    text.split(is_gap).filter(|word| !word.is_empty()).count()
 }
 
 /// Returns the first plausible time in a line, with its place. Inside a line, a time with a full date takes
@@ -350,13 +322,6 @@ fn first_time(line: &[u8]) -> Option<(Place, WrittenTime)> {
     }
 }
 
-/// Whether the first number of a line has decimals, which no id has.
-pub(super) fn has_fraction(line: &[u8]) -> bool {
-    let mut behind =
-        line.iter().skip_while(|byte| !byte.is_ascii_digit()).skip_while(|byte| byte.is_ascii_digit());
-    behind.next() == Some(&b'.') && behind.next().is_some_and(u8::is_ascii_digit)
-}
-
 /// Whether a Unix timestamp falls on the date written next to it. An ambiguous date always matches.
 fn is_same_day(unix: &WrittenTime, written: &WrittenTime) -> bool {
     let [year, month, day] = written.date;
@@ -366,109 +331,6 @@ fn is_same_day(unix: &WrittenTime, written: &WrittenTime) -> bool {
         DateLayout::NoYear => matches!(days_between(unix.ns, Date { year: None, month, day }), 0..=1 | 364..),
         _ => true,
     }
-}
-
-/// The time at the start of a line, after brackets, quotes and the priority of syslog.
-pub(super) fn time_at_start(line: &[u8]) -> Option<WrittenTime> {
-    let mut at = 0;
-    if line.first() == Some(&b'<') {
-        let digits = line[1..].iter().take_while(|byte| byte.is_ascii_digit()).count();
-        if line.get(digits + 1) == Some(&b'>') {
-            at = digits + 2;
-            // RFC 5424 has a version after the priority.
-            at += if line[at..].starts_with(b"1 ") { 2 } else { 0 };
-        }
-    }
-    // Ruby's logger begins with the letter of the level.
-    if line.len() > 4 && line[0].is_ascii_uppercase() && &line[1..4] == b", [" {
-        at = 4;
-    }
-    if line.get(at) == Some(&b' ') {
-        // Japanese and Chinese months have two digits or a space before one.
-        return if is_padded_month(&line[at..]) {
-            parse(&line[at + 1..]).map(|(time, _)| time)
-        } else {
-            None
-        };
-    }
-    let rest = line.get(at..)?;
-    let decoration =
-        |byte: &&u8| matches!(byte, b'[' | b'(' | b'"' | b'\'' | b'*' | b'-' | b'#' | b'|' | b' ' | b'{');
-    at += rest.iter().take(3).take_while(decoration).count();
-    let rest = line.get(at..)?;
-    let label = LABELS.iter().find(|label| rest.starts_with(label)).map_or(0, |label| label.len());
-    parse(&rest[label..]).map(|(time, _)| time)
-}
-
-/// Whether `text` begins like ` 1月 05`.
-pub fn is_padded_month(text: &[u8]) -> bool {
-    matches!(text, [b' ', b'1'..=b'9', rest @ ..] if rest.starts_with("月".as_bytes()) || rest.starts_with("월".as_bytes()))
-}
-
-/// Times that begin in the first `bytes` of a line, after other text, with their positions.
-pub(super) fn times_inside(line: &[u8], bytes: usize) -> impl Iterator<Item = (usize, WrittenTime)> {
-    let mut at = 1;
-    std::iter::from_fn(move || {
-        while at < line.len().min(bytes) {
-            let start = at;
-            at += 1;
-            if is_start_of_word(line, start)
-                && let Some((mut time, length)) = parse(&line[start..])
-                && !ends_in_query(&line[..start])
-            {
-                at = start + length;
-                if line[start..at].contains(&b'=') {
-                    // Fields named `date` and `time` may be application data, such as the time of a booking.
-                    // Skip them if the line has an ISO timestamp further on.
-                    if words_in(&line[..start]) > 1 && has_iso_timestamp(&line[at..]) {
-                        continue;
-                    }
-                    time.zone = time.zone.or_else(|| zone_in_field(&line[at..]));
-                }
-                return Some((start, time));
-            }
-        }
-        None
-    })
-}
-
-/// Whether `text` has a time such as `2026-12-20T10:00:00`.
-fn has_iso_timestamp(text: &[u8]) -> bool {
-    memchr::memchr_iter(b'T', text)
-        .filter_map(|at| parse(&text[at.checked_sub("2026-12-20".len())?..]))
-        .any(|(time, _)| time.layout == DateLayout::Complete)
-}
-
-/// The zone in a field such as FortiGate's `tz="+0200"`.
-fn zone_in_field(text: &[u8]) -> Option<WrittenZone> {
-    const KEY: &[u8] = b" tz=";
-    let value = &text[memchr::memmem::find(text, KEY)? + KEY.len()..];
-    zone::parse(value.strip_prefix(b"\"").unwrap_or(value)).map(|(zone, _)| zone)
-}
-
-/// Whether `text` ends at a parameter value in a URL's query string. A time there was chosen by a client.
-fn ends_in_query(text: &[u8]) -> bool {
-    text.ends_with(b"=")
-        && text.iter().rev().take_while(|byte| !b" \t\",;|".contains(byte)).any(|byte| *byte == b'?')
-}
-
-/// Whether a time could begin at `at`: after a space, bracket, quote or equals sign, not inside a file name or number.
-fn is_start_of_word(line: &[u8], at: usize) -> bool {
-    let is_separator = match line[at - 1] {
-        b' ' | b'\t' | b'[' | b'(' | b'{' | b'<' | b'>' | b'"' | b'\'' | b'=' | b'|' | b',' | b';' | b'*' => {
-            true
-        }
-        // Cisco puts a point before the time while its clock is not synchronised.
-        b'.' => line[..at].ends_with(b": ."),
-        b':' => match line[..at] {
-            // Two colons after a level, as in `INFO::`, unlike those in an IPv6 address.
-            [.., letter, b':', b':'] => matches!(letter, b'G'..=b'Z'),
-            [.., letter, b':'] => letter.is_ascii_alphabetic(),
-            _ => false,
-        },
-        _ => false,
-    };
-    is_separator && (line[at].is_ascii_alphanumeric() || line[at] >= 0x80)
 }
 
 #[cfg(test)]

@@ -3,11 +3,11 @@
 use super::assumption::Assumption;
 use super::calendar::{Calendar, Survey};
 use super::finder::TimeFinder;
-use super::own::own_time;
 use super::w3c::{self, W3cLog};
 use super::{DateLayout, TimeSettings};
-use crate::colors::without_colors;
 use jiff::tz::TimeZone;
+use logline::time::own::own_time;
+use model::colours;
 
 /// Knows the times of the lines of one file.
 #[derive(Clone, Debug)]
@@ -99,7 +99,7 @@ impl LineTimes {
     /// only if it cannot be part of the message.
     pub fn time_in_format(&mut self, line: &[u8]) -> Option<(DateLayout, i64)> {
         let time =
-            own_time(&without_colors(line)).filter(|time| !time.is_doubtful && self.has_times())?.written;
+            own_time(&colours::remove(line)).filter(|time| !time.is_doubtful && self.has_times())?.written;
         Some((time.layout, self.calendar.resolve_ns(&time)?))
     }
 

@@ -9,13 +9,13 @@
 //! place that `learn` has found in a sample.
 
 use super::calendar::{Calendar, Survey};
-use super::own::{OwnTime, TimePlace, own_time};
-use super::parse::DateLayout;
 use super::{LineTimes, TimeSettings};
-use crate::colors::without_colors;
-use crate::continuation::looks_like_continuation;
 use base::unit::{HOUR_NS, MINUTE_NS, Period, SECOND_NS};
 use jiff::tz::TimeZone;
+use logline::continuation::looks_like_continuation;
+use logline::time::own::{OwnTime, TimePlace, own_time};
+use logline::time::parse::DateLayout;
+use model::colours;
 use std::fmt;
 
 /// A time this close to the clock counts as the current time. Clocks differ a little, and some formats have
@@ -134,7 +134,7 @@ impl LiveTimes {
         }
         let times = LineTimes::learn(sample.clone(), &settings(&self.zone, now_ns), || None);
         let mut found_entries = 0;
-        for line in sample.map(without_colors).filter(|line| !looks_like_continuation(line)) {
+        for line in sample.map(colours::remove).filter(|line| !looks_like_continuation(line)) {
             let is_found = !times.has_only_mentions() && times.has_time(&line);
             found_entries += usize::from(is_found);
             self.sampled_entries += 1;
@@ -160,7 +160,7 @@ impl LiveTimes {
 
     /// The time of an entry that begins with `line`, was written just now, and is read at `now_ns`.
     pub fn of_live_line(&mut self, line: &[u8], now_ns: i64) -> (i64, TimeOrigin) {
-        let Some((time, ts_ns)) = self.time_in_format(&without_colors(line), now_ns) else {
+        let Some((time, ts_ns)) = self.time_in_format(&colours::remove(line), now_ns) else {
             return (now_ns, TimeOrigin::Reading);
         };
         let ahead_ns = ts_ns.saturating_sub(now_ns);
@@ -203,7 +203,7 @@ impl LiveTimes {
 
     /// The time of an entry that begins with `line`, and was written at an unknown time before `now_ns`.
     pub fn of_old_line(&mut self, line: &[u8], now_ns: i64) -> (i64, TimeOrigin) {
-        let line = without_colors(line);
+        let line = colours::remove(line);
         let own = self.time_in_format(&line, now_ns);
         let learned = self.learned_time(&line, now_ns);
         let (layout, place, ts_ns) = match (own, learned) {

@@ -1,9 +1,9 @@
 //! Converts the local time of a time zone to Unix time.
 
-use super::zone::Abbreviation;
 use base::unit::{DAY_NS, MINUTE_NS, SECOND_NS};
 use jiff::Timestamp;
 use jiff::tz::{AmbiguousOffset, TimeZone};
+use logline::time::zone::Abbreviation;
 
 /// Zones change their offset only at multiples of this time.
 const OFFSET_STEP_NS: i64 = 15 * MINUTE_NS;
@@ -138,8 +138,8 @@ mod tests {
     #[test]
     fn abbreviations_have_the_meaning_of_the_zone() {
         let known = |zone: &str, name: &str| {
-            let (written, _) = crate::time::zone::parse(name.as_bytes()).unwrap();
-            let crate::time::zone::WrittenZone::Abbreviation(abbreviation) = written else {
+            let (written, _) = logline::time::zone::parse(name.as_bytes()).unwrap();
+            let logline::time::zone::WrittenZone::Abbreviation(abbreviation) = written else {
                 panic!("{written:?}")
             };
             let mut clock = LocalClock::new(TimeZone::get(zone).unwrap());

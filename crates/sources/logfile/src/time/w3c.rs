@@ -1,7 +1,7 @@
 //! Directives of W3C's extended log format, which IIS, CloudFront and many proxies write. Its times are in UTC, and lines may have
 //! no date of their own.
 
-use super::parse::{WrittenTime, parse};
+use logline::time::parse::{WrittenTime, parse};
 
 /// Facts about the times of a file that its directives tell.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

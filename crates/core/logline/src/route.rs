@@ -1,0 +1,50 @@
+//! Turns the path of a request into its route.
+
+use std::borrow::Cow;
+
+/// Placeholder for a path segment that varies, such as an id.
+pub const ID: &str = "{id}";
+/// Placeholder for all remaining path segments.
+pub const REST: &str = "*";
+const SEGMENTS_MAX: usize = 6;
+const SEGMENT_BYTES_MAX: usize = 40;
+
+/// The path of `target` without its host, query and ids. For example, `https://shop/users/42/orders?page=2` gives
+/// `/users/{id}/orders`. It is empty if `target` has no path.
+pub fn of(target: &[u8]) -> Cow<'_, [u8]> {
+    let target = &target[..memchr::memchr3(b'?', b'#', b' ', target).unwrap_or(target.len())];
+    let path = match target {
+        [b'/', ..] => target,
+        _ => path_of_url(target).unwrap_or_default(),
+    };
+    let segments = || path.split(|byte| *byte == b'/').skip(1).enumerate();
+    if segments().all(|(at, segment)| at < SEGMENTS_MAX && !is_id(segment)) {
+        return path.into();
+    }
+    let mut route = Vec::with_capacity(path.len() + ID.len());
+    for (at, segment) in segments().take(SEGMENTS_MAX + 1) {
+        route.push(b'/');
+        route.extend_from_slice(match at {
+            SEGMENTS_MAX => REST.as_bytes(),
+            _ if is_id(segment) => ID.as_bytes(),
+            _ => segment,
+        });
+    }
+    route.into()
+}
+
+fn path_of_url(url: &[u8]) -> Option<&[u8]> {
+    let host = url[memchr::memchr(b':', url)?..].strip_prefix(b"://")?;
+    Some(memchr::memchr(b'/', host).map_or(b"/", |start| &host[start..]))
+}
+
+fn is_id(segment: &[u8]) -> bool {
+    let digits = segment.iter().filter(|byte| byte.is_ascii_digit()).count();
+    // Names such as `v2`, `oauth2` and `2fa` have one digit at an end.
+    let is_name = digits == 1
+        && matches!(segment, [b'0'..=b'9', _, ..] | [_, .., b'0'..=b'9'])
+        && !segment.iter().any(|byte| matches!(byte, b'-' | b'_'));
+    segment.len() > SEGMENT_BYTES_MAX
+        || segment.iter().any(|byte| matches!(byte, b'@' | b'%'))
+        || (digits > 0 && !is_name)
+}
