@@ -1,7 +1,7 @@
 //! Finds the row of the table that a text matches.
 //!
 //! Few rows are tried for a line. The time that leads it is measured once, and the byte behind it, or else the first byte of the line,
-//! selects the rows that can match.
+//! selects the rows that can match. Of these, the rows that need a mark which the line lacks are skipped.
 
 mod extras;
 pub mod matcher;
@@ -21,6 +21,9 @@ use table::{GENERAL, ROWS, Row};
 pub const LAYERS_MAX: usize = 4;
 /// The bytes behind a time that say little about the format.
 const GAP: &[u8] = b"] ";
+
+/// Bytes that many rows need, and that many lines lack.
+const MARKS: [u8; 5] = *b"[\":/\n";
 
 /// A set of rows, with a bit for each.
 type Rows = u128;
@@ -52,12 +55,12 @@ struct Table {
     candidates: [[Rows; 256]; LEADS.len()],
     /// The rows with a status.
     requests: Rows,
-    /// The rows that match only lines with a quote.
-    with_quote: Rows,
+    /// For each of [`MARKS`], the rows that match only texts with it.
+    with_mark: [Rows; MARKS.len()],
 }
 
 static TABLE: LazyLock<Table> = LazyLock::new(|| {
-    let mut table = Table { patterns: Vec::new(), candidates: [[0; _]; _], requests: 0, with_quote: 0 };
+    let mut table = Table { patterns: Vec::new(), candidates: [[0; _]; _], requests: 0, with_mark: [0; _] };
     for row in ROWS {
         // A test proves that all rows compile.
         if let Some((pieces, tail)) = compile(row.pattern).zip(compile(row.tail)) {
@@ -86,8 +89,10 @@ impl Table {
         if pattern.row.pattern.contains("<status>") {
             self.requests |= bit;
         }
-        if pattern.row.pattern.contains("<request>") {
-            self.with_quote |= bit;
+        for (mark, rows) in MARKS.into_iter().zip(&mut self.with_mark) {
+            if pattern.pieces.iter().any(|piece| piece.needs(mark)) {
+                *rows |= bit;
+            }
         }
         self.patterns.push(pattern);
     }
@@ -96,8 +101,10 @@ impl Table {
     fn first_match<S: Sink>(&self, text: &[u8], lead: TextLead, rows: Rows, sink: &mut S) -> Option<Layer> {
         let behind = text[lead.end..].iter().find(|byte| lead.end == 0 || !GAP.contains(byte));
         let mut rows = rows & self.candidates[lead.kind as usize][usize::from(*behind.unwrap_or(&b' '))];
-        if rows & self.with_quote != 0 && memchr::memchr(b'"', text).is_none() {
-            rows &= !self.with_quote;
+        for (mark, with_mark) in MARKS.into_iter().zip(self.with_mark) {
+            if rows & with_mark != 0 && memchr::memchr(mark, &text[lead.end..]).is_none() {
+                rows &= !with_mark;
+            }
         }
         let mut matcher = Matcher { text, at: lead.end, time_end: lead.end, found: Match::default(), sink };
         while rows != 0 {
@@ -144,7 +151,7 @@ pub struct Layer {
 /// Matches `text` as far as its level needs it.
 pub fn skim(text: &[u8]) -> Option<Match> {
     let lead = TextLead::of(text);
-    // Most loggers write the level right behind the time, and all rows agree about such a line.
+    // Most loggers write the level right behind the time or the thread, and all rows agree about such a line.
     if lead.end > 0
         && let level @ Some(_) = prefix::leading_level(&text[lead.end..])
     {

@@ -29,6 +29,12 @@ pub(crate) fn length(text: &[u8]) -> Option<usize> {
             rest @ ..,
         ] if begins_with_clock(rest) => "2026-12-20T10:00:00".len(),
         _ if begins_with_clock(text) => "10:00:00".len(),
+        // Syslog's `Dec 20 10:00:00`.
+        [b'A'..=b'S', b'a'..=b'z', b'a'..=b'z', b' ', b' ' | b'0'..=b'3', b'0'..=b'9', b' ', rest @ ..]
+            if begins_with_clock(rest) && matches!(rest[8..], [b' ', b'a'..=b'z', ..]) =>
+        {
+            return Some("Dec 20 10:00:00".len());
+        }
         // zerolog's `3:04PM`.
         [b'1'..=b'9', b':', _, _, b'A' | b'P', b'M', ..] => return Some("3:04PM".len()),
         [b'1', _, b':', _, _, b'A' | b'P', b'M', ..] => return Some("12:04PM".len()),
@@ -45,6 +51,7 @@ pub(crate) fn length(text: &[u8]) -> Option<usize> {
     };
     match &text[end..] {
         [b'Z', ..] => Some(end + 1),
+        [b' ', b'U', b'T', b'C', b' ' | b']', ..] => Some(end + " UTC".len()),
         [b' ', b'A' | b'P', b'M', ..] => parsed_length(text),
         rest if may_begin_with_zone(rest) => Some(end + zone::parse(rest).map_or(0, |(_, length)| length)),
         [next, ..] if next.is_ascii_alphanumeric() || *next == b':' && digits(&text[end + 1..]) > 0 => {

@@ -83,6 +83,18 @@ const WORDS: &[(&str, LogLevel, Ambiguity)] = &[
     ("deprecated", LogLevel::Warn, Ambiguity::High),
 ];
 
+/// For each first letter, a bit for each length of its [`WORDS`]. This rules most other words out at once.
+const LENGTHS: [u16; 32] = {
+    let mut lengths = [0; 32];
+    let mut at = 0;
+    while at < WORDS.len() {
+        let word = WORDS[at].0.as_bytes();
+        lengths[(word[0] % 32) as usize] |= 1 << word.len();
+        at += 1;
+    }
+    lengths
+};
+
 /// The level that a field states.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct StatedLevel {
@@ -109,7 +121,11 @@ impl LogLevel {
 
     /// Returns the level that `word` names, ignoring case. Returns `None` if the word is unknown or more
     /// ambiguous than `ambiguity_max`.
+    #[inline]
     pub fn of_word(word: &[u8], ambiguity_max: Ambiguity) -> Option<Self> {
+        if LENGTHS[usize::from(word.first()? % 32)] >> word.len().min(15) & 1 == 0 {
+            return None;
+        }
         let (_, level, ambiguity) =
             WORDS.iter().find(|(name, ..)| word.eq_ignore_ascii_case(name.as_bytes()))?;
         (*ambiguity <= ambiguity_max).then_some(*level)

@@ -178,6 +178,7 @@ fn plain_length(slot: &Slot, text: &[u8]) -> Option<usize> {
     let length_if = |value: &[u8], is_valid: bool| if is_valid { value.len() } else { 0 };
     let length = match slot.kind {
         Kind::Text => return text_length(text, slot.until),
+        Kind::Thread => return text_length(text, slot.until).filter(|_| !prefix::begins_with_level(text)),
         Kind::ToRequest => return distance_to_request(text),
         Kind::ToMethod => return distance_to_method(text),
         Kind::End => return is_line_end(text.trim_ascii_start()).then_some(0),

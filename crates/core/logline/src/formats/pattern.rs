@@ -11,6 +11,20 @@ pub enum Piece {
     Value(Slot),
 }
 
+impl Piece {
+    /// Whether the piece matches only a text with `byte`.
+    pub fn needs(&self, byte: u8) -> bool {
+        match self {
+            Self::Literal(text) => text.contains(&byte),
+            Self::LineBreak => byte == b'\n',
+            Self::Value(Slot { kind: Kind::Request | Kind::Quoted, .. }) => byte == b'"',
+            Self::Value(Slot { kind: Kind::ToMethod, .. }) => byte == b'/',
+            Self::Value(Slot { kind: Kind::Time, .. }) => byte == b':',
+            Self::Value(_) | Self::Spaces(_) | Self::Optional(_) => false,
+        }
+    }
+}
+
 /// The place of a value.
 #[derive(Debug)]
 pub struct Slot {
@@ -55,6 +69,8 @@ pub enum Kind {
     Place,
     /// Any text of the first line, up to the next text of the pattern.
     Text,
+    /// Such a text that does not begin with a level.
+    Thread,
     /// A string in double quotes.
     Quoted,
     /// A method of HTTP.
@@ -98,6 +114,7 @@ const KINDS: &[(&str, Kind, &str)] = &[
     ("name", Kind::Name, ""),
     ("place", Kind::Place, ""),
     ("text", Kind::Text, ""),
+    ("thread", Kind::Thread, "thread"),
     ("quoted", Kind::Quoted, ""),
     ("method", Kind::Method, METHOD),
     ("status", Kind::Status, STATUS),

@@ -25,11 +25,24 @@ pub struct HeaderLevel<'t> {
     pub end: usize,
 }
 
-/// The level in capitals that `text` begins with, between spaces.
+/// The level in capitals between spaces that `text` begins with, perhaps behind a thread in brackets.
 pub fn leading_level(text: &[u8]) -> Option<LogLevel> {
+    let text = match text {
+        [b' ', b'[', thread @ ..] if !begins_with_level(thread) => {
+            &thread[memchr::memchr2(b']', b'\n', thread)? + 1..]
+        }
+        _ => text,
+    };
     let text = text.strip_prefix(b" ")?.trim_ascii_start();
     let (word, rest) = text.split_at(text.iter().take_while(|byte| byte.is_ascii_uppercase()).count());
     LogLevel::of_word(rest.starts_with(b" ").then_some(word)?, Ambiguity::Low)
+}
+
+/// Whether the first word of `text` is a level.
+pub fn begins_with_level(text: &[u8]) -> bool {
+    let text = text.trim_ascii_start();
+    let letters = text.iter().take_while(|byte| byte.is_ascii_alphabetic()).count();
+    LogLevel::of_word(&text[..letters], Ambiguity::High).is_some()
 }
 
 /// Finds the level among the first words of `text`. It must stand out from a sentence: by capitals, by brackets or by a colon.

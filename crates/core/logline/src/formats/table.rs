@@ -52,7 +52,7 @@ pub const ROWS: &[Row] = &[
     // Loggers.
     row("spring", "<time> <level> <pid:number> --- [<thread:text>] {[<trace_id:hex>-<span_id:hex>] }{[ ] }<logger:word> : <message>"),
     row("spring", "<time> <level> <pid:number> --- [<text>] [<thread:text>] {[<trace_id:hex>-<span_id:hex>] }{[ ] }<logger:word> : <message>"),
-    row("logback", "<time> [<thread:text>] <level> <logger:word> -{-} <message>"),
+    row("logback", "<time> [<thread>] <level> <logger:word> -{-} <message>"),
     row("python", "<time> <level> [<logger:text>] [<source:text>] [trace_id=<trace_id:hex> span_id=<span_id:hex><text>] - <message>"),
     row("python", "<time> - <logger:word> - <level> - <message>"),
     row("python", "<level>:<logger:word>:<message>"),
