@@ -1,4 +1,4 @@
-"""Records real programs, or scores the agent on their recordings. Each program gets Linux namespaces of its own."""
+"""Records real programs, writes their truth, or scores the agent on them. Each program gets Linux namespaces of its own."""
 
 import argparse
 import subprocess
@@ -6,7 +6,8 @@ import sys
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from . import recorder, recording, score
+from . import recorder, recording, score, truth
+from .keys import KEYS
 from .scenes import PROGRAMS
 
 UNSHARE = ["unshare", "--mount", "--net", "--uts", "--ipc", "--pid", "--fork", "--kill-child", "--mount-proc"]
@@ -42,12 +43,16 @@ def run_isolated(arguments: argparse.Namespace, name: str) -> bool:
 
 def main() -> bool:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("command", choices=["record", "score"])
+    parser.add_argument("command", choices=["record", "label", "score"])
     parser.add_argument("names", nargs="*", default=list(PROGRAMS))
     parser.add_argument("--installed", type=Path, default="/opt", help="the folder that `install` has filled")
     parser.add_argument("--jobs", type=int, default=5, help="the number of programs that run at the same time")
     parser.add_argument("--isolated", action="store_true", help=argparse.SUPPRESS)
     arguments = parser.parse_args()
+    if arguments.command == "label":
+        for name in arguments.names:
+            truth.save(name, truth.truths(recording.load(name), KEYS[name]))
+        return True
     if not arguments.isolated:
         with ThreadPoolExecutor(arguments.jobs) as pool:
             results = list(pool.map(lambda name: run_isolated(arguments, name), arguments.names))

@@ -22,6 +22,7 @@ class Entry:
 
     time_ns: int
     text: str
+    is_crash: bool = False
 
 
 def save(name: str, writes: list[Write]) -> None:
@@ -40,6 +41,7 @@ def log_calls(writes: list[Write]) -> list[Entry]:
     for write in writes:
         if write.continues:
             last[write.stream].text += write.text
+            last[write.stream].is_crash |= write.continues == "crash"
         else:
             last[write.stream] = Entry(write.time_ns, write.text)
             calls.append(last[write.stream])

@@ -10,38 +10,17 @@ from signal import SIGINT, SIGSEGV
 
 from harness.ports import HOST
 
+from .orders import BUG_PATHS, JSON, PAGE, SQL, script
 from .recorder import HOME, Recorder
 
-# Each program logs one of these messages with line breaks.
-JSON = 'Loaded the settings {\n  "currency": "EUR",\n  "valid_from": "2024-03-01T00:00:00Z"\n}'
-SQL = "Slow query:\n    SELECT id, total\n    FROM orders\n    WHERE created_at > '2024-03-01 00:00:00'"
-PAGE = "The provider answered: <html>\n<head><title>502 Bad Gateway</title></head>\n<body>Try again later</body>\n</html>"
 PORT = 8080
 
 
 def events(message_with_breaks: str) -> Iterator[tuple[str, str]]:
-    """Yields kinds and texts at an uneven pace, with bursts."""
-    for pause_s, kind, text in [
-        (0, "info", "Starting the order service"),
-        (1, "info", "Order 1041 placed by customer 77"),
-        (0, "info", "Exporting orders since 2024-03-01 00:00:00"),
-        (0, "info", "Order 1042 placed by customer 12"),
-        (0.3, "warn", "Stock of A-1 is low: 3 left"),
-        (2, "error", "Payment of order 1042 failed"),
-        (0, "info", "Retrying in 5s"),
-        (0.5, "fields", "Order shipped"),
-        (0.1, "info", "1700000456 is the tracking number of order 1041"),
-        (3, "info", message_with_breaks),
-        (0, "info", "Export finished in 00:03:12"),
-        (0.2, "warn", "The certificate expires on Mar 15 12:00:00 2031 GMT"),
-        (1, "info", "request 4bf92f3577b34da6a3ce929d0e0e4736 took 1250 ms"),
-        (0, "error", "Payment of order 1043 failed"),
-        (0, "error", "Payment of order 1044 failed"),
-        (1.5, "info", "Next delivery window: 08:30:00 to 11:00:00"),
-        (0, "info", "Order 1045 placed by customer 9"),
-    ]:
-        time.sleep(pause_s)
-        yield kind, text
+    """Yields the kind and the text of each event when it is due."""
+    for event in script(message_with_breaks):
+        time.sleep(event.pause_s)
+        yield event.kind, event.text
 
 
 def tell(process: subprocess.Popen[bytes], kind: str, text: str) -> None:
@@ -66,12 +45,14 @@ def browse(run: Recorder, message: str) -> None:
     run.wait_for_port(PORT)
     run.wait_for_rest()
     for number, (kind, text) in enumerate(events(message)):
-        if kind == "error":
-            request("/fail")
+        if kind in BUG_PATHS:
+            request(BUG_PATHS[kind])
         else:
             request("/log", text)
         if number % 3 == 0:
             request(f"/orders/{1700000120 + number}" + ("?since=2024-03-01T00:00:00Z" if number % 2 else ""))
+    request("/search?q=error")
+    request("/search?q=a+fatal+error&level=error")
     request("/favicon.ico")
     send("not a request\r\n\r\n", timeout_s=2)
 
@@ -139,6 +120,10 @@ def failed_request(run: Recorder) -> None:
     run.stop()
 
 
+def shutdown(run: Recorder) -> None:
+    run.stop(SIGINT)
+
+
 def failed_restart(run: Recorder) -> None:
     run.stop(SIGINT)
     del run.environment["DATABASE_URL"]
@@ -152,6 +137,10 @@ STATEMENTS = [
     "INSERT INTO orders VALUES (1700000123, '2024-03-01 09:30:00')",
     "INSERT INTO orders VALUES (1700000123, '2024-03-01 09:30:00')",
     "SELECT id,\n       totl\nFROM orders\nWHERE created_at > '2024-03-01 00:00:00'",
+    "DO 'BEGIN RAISE LOG ''Import finished without error''; END'",
+    "DO 'BEGIN RAISE WARNING ''The [DEBUG] endpoint is open''; END'",
+    "INSERT INTO orders VALUES (1700000123, '2024-03-02 10:00:00')",
+    "SELECT totl FROM orders",
     "SELECT 1 / 0",
     "CHECKPOINT",
 ]
@@ -218,6 +207,28 @@ def celery(run: Recorder) -> None:
     run.stop()
 
 
+def sidekiq(run: Recorder) -> None:
+    run.beside(f"redis-server --bind {HOST}")
+    run.start("sidekiq --environment production --require ./with_sidekiq.rb")
+    run.wait_for_text("Running in")
+    sender = run.beside("ruby with_sidekiq.rb")
+    for number, (kind, text) in enumerate(events(SQL)):
+        tell(sender, kind, text)
+        run.wait_for_text("elapsed=", number + 1)
+    run.stop()
+
+
+def mongodb(run: Recorder) -> None:
+    command = f"/opt/conda/bin/mongod --bind_ip {HOST} --dbpath"
+    run.start(f"{command} missing")
+    run.wait_for_end()
+    run.start(f"{command} /tmp")
+    run.wait_for_text("Waiting for connections")
+    for junk in ("GET /search?q=error HTTP/1.1\r\n\r\n", "this is not a request\r\n"):
+        send(junk, 27017, 2)
+    run.stop()
+
+
 def tomcat(run: Recorder) -> None:
     classes = "webapps/ROOT/WEB-INF/classes/com/example/shop"
     prepare = f"""cp -r /opt/tomcat/conf . && mkdir -p logs temp {classes} &&
@@ -245,6 +256,8 @@ class Program:
 
 GUNICORN = f"python3 -m gunicorn --bind {HOST}:{PORT} --timeout 15 --access-logfile - with_flask:app"
 DJANGO = f"python3 -m django runserver --settings with_django {PORT}"
+FLASK = f"python3 -m flask --app with_flask run --port {PORT}"
+RAILS = f"puma --environment production --bind tcp://{HOST}:{PORT} rails.ru"
 SPRING = f"{java('WithSpring', 'spring/*')} --server.address={HOST}"
 LOGBACK = java("WithLogback", "spring/logback-classic.jar", "spring/logback-core.jar", "spring/slf4j-api.jar")
 
@@ -262,7 +275,7 @@ PROGRAMS = {
     "celery": Program(celery),
     "spring-boot": Program(web(SPRING, PAGE, failed_restart), "Europe/Berlin", (" :: Spring Boot ::",)),
     "tomcat": Program(tomcat),
-    "express": Program(web("node with_express.js", SQL, uncaught_error)),
+    "express": Program(web("node with_express.js combined", SQL, uncaught_error)),
     "puma": Program(web(f"puma --bind tcp://{HOST}:{PORT}", JSON, failed_restart)),
     "php": Program(web(f"php -d log_errors=1 -S {HOST}:{PORT} index.php", PAGE, failed_request)),
     "python-logging": Program(logger("python3 with_logging.py", PAGE)),
@@ -279,4 +292,16 @@ PROGRAMS = {
     "zap": Program(logger("/opt/shop zap", JSON)),
     "logrus": Program(logger("/opt/shop logrus", SQL)),
     "ruby-logger": Program(logger("ruby with_logger.rb", PAGE), "America/Sao_Paulo"),
+    "echo": Program(web("/opt/shop echo", JSON, failed_request)),
+    "gin": Program(web("/opt/shop gin", PAGE, failed_request), "Asia/Shanghai"),
+    "zerolog": Program(logger("/opt/shop zerolog", SQL)),
+    "klog": Program(logger("/opt/shop klog", JSON)),
+    "rails": Program(web(RAILS, SQL, failed_restart)),
+    "sidekiq": Program(sidekiq),
+    "monolog": Program(logger("php with_monolog.php", PAGE)),
+    "dotnet": Program(web("/opt/conda/lib/dotnet/dotnet /opt/dotnet/Shop.dll", JSON, failed_restart)),
+    "mongodb": Program(mongodb, "Europe/Berlin"),
+    "flask": Program(web(FLASK, PAGE, shutdown), "Europe/Paris"),
+    "python-json-logger": Program(logger("python3 with_json_logger.py", SQL)),
+    "morgan": Program(web("node with_express.js dev", JSON, uncaught_error)),
 }

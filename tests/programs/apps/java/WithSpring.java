@@ -28,6 +28,14 @@ public class WithSpring {
     Work.charge();
   }
 
+  @GetMapping("/invoice")
+  void invoice() {
+    Work.invoice();
+  }
+
+  @GetMapping("/search")
+  void search() {}
+
   public static void main(String[] arguments) {
     SpringApplication.run(WithSpring.class, arguments);
   }

@@ -1,18 +1,15 @@
 <?php
-function charge(): void
-{
-    try {
-        json_decode('<html>Bad Gateway</html>', flags: JSON_THROW_ON_ERROR);
-    } catch (JsonException $cause) {
-        throw new RuntimeException('the payment provider sent no JSON', previous: $cause);
-    }
-}
+require 'work.php';
 
 $path = parse_url($_SERVER['REQUEST_URI'], PHP_URL_PATH);
 if ($path === '/log') {
     error_log(file_get_contents('php://input'));
 } elseif ($path === '/fail') {
     charge();
+} elseif ($path === '/invoice') {
+    invoice();
+} elseif ($path === '/search') {
+    echo 'nothing';
 } elseif ($path === '/crash') {
     ini_set('memory_limit', '16M');
     echo str_repeat('x', 1 << 30);

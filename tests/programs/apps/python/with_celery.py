@@ -4,7 +4,7 @@ import ctypes
 
 from celery import Celery
 from celery.utils.log import get_task_logger
-from work import ORDER, charge, commands
+from work import BUGS, ORDER, commands
 
 app = Celery("shop", broker="redis://127.0.0.1:6379")
 logger = get_task_logger("shop")
@@ -12,8 +12,8 @@ logger = get_task_logger("shop")
 
 @app.task(name="shop.handle")
 def handle(kind: str, text: str) -> object:
-    if kind == "error":
-        charge()
+    if kind in BUGS:
+        BUGS[kind]()
     elif kind == "crash":
         ctypes.string_at(0)
     logger.info(text)

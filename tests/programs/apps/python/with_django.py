@@ -5,7 +5,7 @@ import os
 
 from django.http import HttpRequest, HttpResponse
 from django.urls import path
-from work import charge
+from work import charge, invoice
 
 DATABASE_URL = os.environ["DATABASE_URL"]
 DEBUG = True
@@ -27,4 +27,19 @@ def fail(_request: HttpRequest) -> HttpResponse:
     return HttpResponse()
 
 
-urlpatterns = [path("orders/<number>", order), path("log", log), path("fail", fail)]
+def send_invoice(_request: HttpRequest) -> HttpResponse:
+    invoice()
+    return HttpResponse()
+
+
+def search(_request: HttpRequest) -> HttpResponse:
+    return HttpResponse("nothing")
+
+
+urlpatterns = [
+    path("orders/<number>", order),
+    path("log", log),
+    path("fail", fail),
+    path("invoice", send_invoice),
+    path("search", search),
+]

@@ -2,7 +2,7 @@ import logging
 import os
 
 from fastapi import FastAPI, Request
-from work import charge
+from work import charge, invoice
 
 DATABASE_URL = os.environ["DATABASE_URL"]
 logging.basicConfig(level=logging.INFO)
@@ -22,3 +22,13 @@ async def log(request: Request) -> None:
 @app.get("/fail")
 def fail() -> None:
     charge()
+
+
+@app.get("/invoice")
+def send_invoice() -> None:
+    invoice()
+
+
+@app.get("/search")
+def search() -> str:
+    return "nothing"

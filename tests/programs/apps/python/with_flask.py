@@ -2,10 +2,10 @@ import logging
 import time
 
 from flask import Flask, request
-from work import charge
+from work import charge, invoice
 
-logging.basicConfig(level=logging.INFO)
 app = Flask("shop")
+app.logger.setLevel(logging.INFO)
 
 
 @app.get("/orders/<number>")
@@ -23,6 +23,17 @@ def log() -> str:
 def fail() -> str:
     charge()
     return "paid"
+
+
+@app.get("/invoice")
+def send_invoice() -> str:
+    invoice()
+    return "sent"
+
+
+@app.get("/search")
+def search() -> str:
+    return "nothing"
 
 
 @app.get("/crash")

@@ -1,6 +1,6 @@
 import logging
 
-from work import ORDER, charge, commands
+from work import BUGS, ORDER, charge, commands
 
 logging.basicConfig(level=logging.INFO)
 logger = logging.getLogger("shop")
@@ -11,10 +11,10 @@ for kind, text in commands():
         logger.warning(text)
     elif kind == "fields":
         logger.info("%s %s", text, ORDER)
-    elif kind == "error":
+    elif kind in BUGS:
         try:
-            charge()
-        except RuntimeError:
+            BUGS[kind]()
+        except Exception:
             logger.exception(text)
     else:
         charge()

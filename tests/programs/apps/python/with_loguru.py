@@ -1,5 +1,5 @@
 from loguru import logger
-from work import ORDER, charge, commands
+from work import BUGS, ORDER, charge, commands
 
 for kind, text in commands():
     if kind == "info":
@@ -8,10 +8,10 @@ for kind, text in commands():
         logger.warning(text)
     elif kind == "fields":
         logger.info("{} {}", text, ORDER)
-    elif kind == "error":
+    elif kind in BUGS:
         try:
-            charge()
-        except RuntimeError:
+            BUGS[kind]()
+        except Exception:
             logger.exception(text)
     else:
         charge()

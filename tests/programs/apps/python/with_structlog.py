@@ -1,5 +1,5 @@
 import structlog
-from work import ORDER, charge, commands
+from work import BUGS, ORDER, charge, commands
 
 logger = structlog.get_logger()
 for kind, text in commands():
@@ -9,10 +9,10 @@ for kind, text in commands():
         logger.warning(text)
     elif kind == "fields":
         logger.info(text, **ORDER)
-    elif kind == "error":
+    elif kind in BUGS:
         try:
-            charge()
-        except RuntimeError:
+            BUGS[kind]()
+        except Exception:
             logger.exception(text)
     else:
         charge()

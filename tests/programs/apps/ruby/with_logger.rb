@@ -8,11 +8,11 @@ $stdin.each_line(chomp: true) do |line|
   case kind
   when "info" then logger.info(text)
   when "warn" then logger.warn(text)
-  when "fields" then logger.info("#{text} #{{ order_id: 1_700_000_123, created_at: Time.utc(2024, 3, 1, 9, 30) }}")
-  when "error"
+  when "fields" then logger.info("#{text} #{{ order_id: 1_700_000_123, created_at: Time.utc(2024, 3, 1, 9, 30), error: '' }}")
+  when "payment", "invoice"
     begin
-      charge
-    rescue RuntimeError => e
+      kind == "payment" ? charge : invoice
+    rescue StandardError => e
       logger.error(e)
     end
   else charge

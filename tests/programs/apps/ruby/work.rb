@@ -5,3 +5,7 @@ def charge
 rescue JSON::ParserError
   raise "the payment provider sent no JSON"
 end
+
+def invoice(customer = nil)
+  customer.recipient
+end
