@@ -34,8 +34,8 @@ pub fn recognize(text: &str) -> Language {
     if looks_like_metrics { Language::Promql } else { Language::Logql }
 }
 
-/// The advice for an empty result of `text`, if [`recognize`] had to choose among several languages.
-pub fn ambiguity_note(text: &str) -> Option<String> {
+/// The note for an empty result of `text`: the language that [`recognize`] has chosen, and the others in which it is valid.
+pub fn language_note(text: &str) -> Option<String> {
     let languages = [
         (Language::Logql, "LogQL", "--lang logql for logs"),
         (Language::Promql, "PromQL", "--lang promql for metrics"),
@@ -44,7 +44,8 @@ pub fn ambiguity_note(text: &str) -> Option<String> {
     let mut valid = languages.into_iter().filter(|(language, ..)| is_valid(*language, text));
     let (_, chosen, _) = valid.next()?;
     let flags = Vec::from_iter(valid.map(|(.., flag)| flag));
-    (!flags.is_empty()).then(|| format!("note: the query was read as {chosen}; add {}", flags.join(", or ")))
+    let advice = if flags.is_empty() { String::new() } else { format!("; add {}", flags.join(", or ")) };
+    Some(format!("note: the query was read as {chosen}{advice}"))
 }
 
 /// Whether `text` is a single word. That is a valid query for a metric, but people also type it to search lines.

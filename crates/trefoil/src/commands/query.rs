@@ -45,7 +45,11 @@ pub async fn query(mut options: QueryOptions) -> Result<()> {
         (_, true) => metrics(&client, &options, language, range_ns).await.map(|()| 0),
         (Language::Traceql, false) => {
             let search = TraceSearch { query: &options.query, limit, output: options.output };
-            search.run(&client, range_ns).await
+            let count = search.run(&client, range_ns).await;
+            if matches!(count, Ok(0)) && !options.quiet {
+                print_language(options.lang, &options.query);
+            }
+            count
         }
         (_, false) if whole_result::has_result_stage(&options.query) => {
             lines_in_one_request(&client, &options, range_ns).await
@@ -164,15 +168,15 @@ fn print_summary(options: &QueryOptions, line_count: usize, range_ns: i64) {
     if !options.quiet && !RowLimit::of_query(options).is_reached(line_count) {
         eprintln!("{}", Colors::stderr().dim(&summary(line_count, range_ns)));
         if line_count == 0 {
-            print_ambiguity(options.lang, &options.query);
+            print_language(options.lang, &options.query);
         }
     }
 }
 
 /// Explains that an empty result may come from the wrong language, unless the user has chosen one.
-fn print_ambiguity(lang: Option<Language>, query: &str) {
+fn print_language(lang: Option<Language>, query: &str) {
     if lang.is_none()
-        && let Some(note) = language::ambiguity_note(query)
+        && let Some(note) = language::language_note(query)
     {
         eprintln!("{}", Colors::stderr().dim(&note));
     }
@@ -236,7 +240,7 @@ async fn metrics(
         client.warn(&warning);
     }
     if series.is_empty() && !options.quiet {
-        print_ambiguity(options.lang, &options.query);
+        print_language(options.lang, &options.query);
     }
     Ok(())
 }
@@ -372,7 +376,7 @@ pub async fn instant(options: InstantOptions) -> Result<()> {
         _ => metric_result::print_values(&series),
     }
     if series.is_empty() {
-        print_ambiguity(options.lang, &options.query);
+        print_language(options.lang, &options.query);
     }
     Ok(())
 }

@@ -44,15 +44,16 @@ fn words_get_a_search_as_example() {
 }
 
 #[test]
-fn a_query_that_is_valid_in_several_languages_names_the_others() {
-    for (text, flags) in [
-        (r#"{ name = "a" }"#, Some("--lang promql for metrics, or --lang traceql for traces")),
-        (r#"rate({job="shop"}[5m])"#, Some("--lang promql for metrics")),
-        (r#"{app="shop"} |= "error""#, None),
-        ("{ status = error }", None),
+fn an_empty_result_names_its_language_and_the_others() {
+    for (text, reading) in [
+        (r#"{ name = "a" }"#, Some("LogQL; add --lang promql for metrics, or --lang traceql for traces")),
+        (r#"rate({job="shop"}[5m])"#, Some("LogQL; add --lang promql for metrics")),
+        (r#"{app="shop"} |= "error""#, Some("LogQL")),
+        ("up / down", Some("PromQL")),
+        ("{ status = error }", Some("TraceQL")),
         ("{app=", None),
     ] {
-        let expected = flags.map(|flags| format!("note: the query was read as LogQL; add {flags}"));
-        assert_eq!(ambiguity_note(text), expected, "{text}");
+        let expected = reading.map(|reading| format!("note: the query was read as {reading}"));
+        assert_eq!(language_note(text), expected, "{text}");
     }
 }
