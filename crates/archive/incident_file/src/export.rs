@@ -257,10 +257,13 @@ impl Collector {
             return Ok(0);
         }
         let filter = trace_id::lines_of_traces(&ids)?;
-        let with_id = vec![Matcher::any_of(trace_id::OTLP_LABEL, filter.ids.iter().map(String::as_str))?];
-        // The first part finds the streams that have a trace id as a label. The second searches the lines of
+        // The first parts find the streams that have a trace id as a label. The last searches the lines of
         // all other streams.
-        let parts = [(with_id, Vec::new()), (Vec::new(), vec![Predicate::Record(Arc::new(filter))])];
+        let mut parts = Vec::new();
+        for name in &filter.id_names {
+            parts.push((vec![Matcher::any_of(name, filter.ids.iter().map(String::as_str))?], Vec::new()));
+        }
+        parts.push((Vec::new(), vec![Predicate::Record(Arc::new(filter))]));
         let mut copied = self.selectors(Signal::Line)?;
         let mut count = 0;
         for (mut matchers, predicates) in parts {

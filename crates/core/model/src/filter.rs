@@ -1,8 +1,11 @@
 //! Predicates on rows that are pushed down to the store.
 
+mod field_term;
 mod record;
+mod spelling;
 
-pub use record::{RecordFilter, is_searched};
+pub use field_term::FieldTerm;
+pub use record::{AttributeTest, RecordFilter, is_indexed};
 
 use crate::go_regex::GoRegex;
 use crate::matcher::Matcher;

@@ -9,6 +9,7 @@
 mod constant_folding;
 mod loki_splitting;
 pub mod pushdown;
+pub mod search;
 
 use base::{Error, ErrorKind, Result};
 use logql_syntax::ast::{

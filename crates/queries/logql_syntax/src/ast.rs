@@ -9,7 +9,7 @@ mod table;
 
 pub use join::LineJoin;
 pub use query_shared::operators::{BinaryOp, GroupSide, Grouping, Matching, RangeOp, VectorOp};
-pub use search::{Search, Term, terms};
+pub use search::{Search, SearchWord, Term, terms};
 pub use stage::{
     CompareOp, Extraction, LabelFilter, LabelFormat, LineFilter, LineOp, LineOperand, NameOrMatcher, SortKey,
     Stage,

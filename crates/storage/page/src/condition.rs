@@ -6,7 +6,7 @@ use crate::filter::{self, Filter, gram, word};
 pub use literals::{Literals, lowercase_pieces, pieces_of_alternatives};
 use model::filter::{BodyKey, KeySet, SearchText, TimeSet};
 use model::go_regex::GoRegex;
-use model::{LineFilter, MatchOp, Matcher, Needle, Predicate, RecordFilter};
+use model::{DETECTED_LEVEL, LineFilter, MatchOp, Matcher, Needle, Predicate, RecordFilter};
 use std::sync::Arc;
 
 /// Maximum number of body keys to look up in a filter. Each lookup has a false positive rate of 1 in 256.
@@ -52,9 +52,9 @@ impl TextCondition {
         pairs.map(|(name, id)| filter::value_key(name.as_bytes(), id.as_bytes()))
     }
 
-    /// Whether the patterns are also searched in values of metadata.
-    pub fn searches_values(&self) -> bool {
-        self.record.as_ref().is_some_and(|record| record.searches_values)
+    /// Whether metadata can satisfy the condition in a page that `has_attributes`, or else has only the detected level.
+    pub fn tests_metadata(&self, has_attributes: bool) -> bool {
+        self.record.as_ref().is_some_and(|record| has_attributes || record.tests(DETECTED_LEVEL.as_bytes()))
     }
 }
 
@@ -207,7 +207,7 @@ impl Condition {
     /// Filter keys of matching rows; `None` if filters cannot rule out any page.
     pub fn filter_probe(&self) -> Option<FilterProbe> {
         let alternatives: Vec<FilterKeys> = match self {
-            Self::Text(text) if text.negated => return None,
+            Self::Text(text) if text.negated || text.tests_metadata(false) => return None,
             Self::Text(text) => {
                 let of_ids = text.id_keys().map(FilterKeys::from_id_key);
                 text.patterns.iter().flat_map(TextPattern::filter_keys).chain(of_ids).collect()
@@ -226,7 +226,7 @@ impl Condition {
         };
         let is_useful = !alternatives.is_empty() && alternatives.iter().all(|keys| !keys.is_empty());
         let has_body_keys = matches!(self, Self::Key(_) | Self::Keys(_));
-        let searches_values = matches!(self, Self::Text(text) if text.searches_values());
+        let searches_values = self.record().is_some();
         is_useful.then_some(FilterProbe { alternatives, has_body_keys, searches_values })
     }
 }
@@ -253,7 +253,7 @@ impl FilterProbe {
 }
 
 impl TextPattern {
-    fn new(needle: &Needle) -> Self {
+    pub(crate) fn new(needle: &Needle) -> Self {
         match needle {
             Needle::Text(text) => Self::Text(text.clone()),
             Needle::Regex(regex) => Self::Regex(PreparedRegex::new(regex)),

@@ -16,6 +16,7 @@ pub(crate) use line_keys::LineParts;
 use crate::ScanRequest;
 use crate::condition::{Condition, TextPattern, lowercase_pieces, pieces_of_alternatives};
 use crate::filter::{self, gram, word};
+use model::filter::AttributeTest;
 use model::{FieldValue, MatchOp, Matcher, Signal};
 use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 
@@ -168,9 +169,17 @@ pub fn required_keys(
         Condition::Keys(keys) if signal.forms_traces() => keys.iter().map(|key| body_key(key)).collect(),
         Condition::Text(text) if signal.has_text_bodies() && !text.negated => {
             let of_ids = text.id_keys().map(|pair| vec![Kind::Metadata.wanted(pair)]);
-            let marks = attribute_marks().into_iter().filter(|_| text.searches_values());
+            let marks = attribute_marks().into_iter().filter(|_| text.record.is_some());
             let unmarked = marks.map(|mark| vec![Key { is_absent: true, ..mark }]);
-            text.patterns.iter().flat_map(pattern_keys).chain(of_ids).chain(unmarked).collect()
+            let of_attributes =
+                text.record.iter().flat_map(|record| &record.attributes).flat_map(attribute_keys);
+            text.patterns
+                .iter()
+                .flat_map(pattern_keys)
+                .chain(of_ids)
+                .chain(of_attributes)
+                .chain(unmarked)
+                .collect()
         }
         _ => Vec::new(),
     });
@@ -218,6 +227,14 @@ fn matcher_keys(matcher: &Matcher, name_kind: Kind, pair_kind: Kind) -> KeyCondi
         MatchOp::Equal => vec![vec![pair_kind.wanted(filter::value_key(name, value))]],
         _ => vec![vec![name_kind.wanted(xxh3_64(name))]],
     }
+}
+
+/// The condition on the keys of a block with both marks in which metadata passes `test`.
+fn attribute_keys(test: &AttributeTest) -> KeyCondition {
+    let name = Kind::MetadataName.wanted(xxh3_64(test.name.as_bytes()));
+    let of_value =
+        if test.is_indexed() { pattern_keys(&TextPattern::new(&test.value)) } else { vec![Vec::new()] };
+    of_value.into_iter().map(|keys| [keys, vec![name]].concat()).collect()
 }
 
 fn pattern_keys(pattern: &TextPattern) -> KeyCondition {

@@ -6,7 +6,7 @@
 
 use crate::cached_page::CachedPage;
 use crate::codec::DECODED_BYTES_MAX;
-use crate::condition::Filters;
+use crate::condition::{Condition, Filters};
 use crate::counts::{CountQuery, CountTable};
 use crate::filter::Filter;
 use crate::line::FieldBounds;
@@ -205,8 +205,9 @@ impl Page {
 
     /// Whether the text conditions of `request` can be satisfied in this page only by the row bodies, and not by their metadata.
     pub fn is_searched_by_text_alone(&self, request: &ScanRequest) -> bool {
-        request.conditions().iter().all(|condition| condition.record().is_none())
-            || !rows::has_attributes(&self.sections)
+        let has_attributes = rows::has_attributes(&self.sections);
+        let tests_metadata = |condition: &Condition| matches!(condition, Condition::Text(text) if text.tests_metadata(has_attributes));
+        !request.conditions().iter().any(tests_metadata)
     }
 
     /// Returns `Filters` with no filter loaded, holding only the facts known from the directory entry.

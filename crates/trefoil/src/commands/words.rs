@@ -13,7 +13,9 @@ pub fn is_words(text: &str) -> bool {
     let mut before_parentheses = text.split('(').rev().skip(1);
     let has_call = before_parentheses
         .any(|before| before.trim_end().ends_with(|last: char| last.is_ascii_alphanumeric() || last == '_'));
-    is_sentence(text) || (!text.trim().is_empty() && !text.contains(['{', '}']) && !has_call)
+    // Calls of functions seldom have a space before the parenthesis, and `db (timeout OR refused)` has one.
+    let has_group = text.contains(" OR ") && text.contains(" (") && !text.contains('[');
+    is_sentence(text) || (!text.trim().is_empty() && !text.contains(['{', '}']) && (!has_call || has_group))
 }
 
 /// Whether `text` begins with two words, of which the second is no keyword of a query.
@@ -35,15 +37,14 @@ pub fn is_only_words(text: &str) -> bool {
     is_words(text) && (is_id_or_date || matches!(parsed, Err(_) | Ok(Expr::String(_) | Expr::Number(_))))
 }
 
-/// The metrics that `text` names if it is read as PromQL. Empty if it has operators other than `-`, which mark a query.
+/// The metrics that `text` names if it is read as PromQL, where `GET /api/orders` is a division. Empty if it has a comparison or a
+/// range, which mark a query.
 pub fn metric_names(text: &str) -> Vec<&str> {
-    let is_plain = |letter: char| letter.is_ascii_alphanumeric() || "_:- ".contains(letter);
-    let is_name = |word: &&str| promql::parse_selector(word).is_ok();
-    if text.chars().all(is_plain) {
-        text.split([' ', '-']).filter(|word| !word.is_empty()).filter(is_name).collect()
-    } else {
-        Vec::new()
+    if text.contains(['=', '<', '>', '[']) {
+        return Vec::new();
     }
+    let words = text.split(|letter: char| !letter.is_ascii_alphanumeric() && !"_:".contains(letter));
+    words.filter(|word| !word.is_empty() && promql::parse_selector(word).is_ok()).collect()
 }
 
 /// The query for these words in all log lines.
@@ -55,7 +56,8 @@ pub fn to_query(text: &str) -> String {
 pub fn to_line_filters(text: &str) -> String {
     let filters = terms(text).into_iter().map(|term| {
         let operator = if term.is_excluded { "!~" } else { "|~" };
-        format!(" {operator} {}", GoQuoted(&format!("(?i){}", regex::escape(term.text))))
+        let any = Vec::from_iter(term.any.iter().map(|word| regex::escape(word.text))).join("|");
+        format!(" {operator} {}", GoQuoted(&format!("(?i){any}")))
     });
     std::iter::once(ALL_STREAMS.to_owned()).chain(filters).collect()
 }

@@ -52,6 +52,10 @@ fn check_command_line(server: &Server) {
     assert_eq!((of_all(format!("trace \"{TRACE}\"")), of_all(format!("span \"{SPAN}\""))), (4, 2));
     assert_eq!(of_all("trace.duration > 1s".to_owned()), 4);
     assert_eq!(count(r#"{service_name="stock"} |= "plain" | trace.duration > 1s"#), 1);
+    assert_eq!(count("exception.type=SQLException"), 1);
+    assert_eq!(count("service_name:stock logfmt OR msg:in"), 2);
+    assert_eq!(count(&format!("{TRACE}.")), 4);
+    assert_eq!(count("stock/plain OR logfmt"), 1);
     let event = run_on(server, &["query", "--no-labels", "cart.emptied"]);
     assert!(event.ends_with(" cart.emptied\n"), "{event}");
 

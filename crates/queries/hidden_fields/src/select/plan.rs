@@ -122,7 +122,8 @@ fn prefilter(masker: &Masker, predicate: &Predicate) -> Option<Predicate> {
     let is_visible = |(name, id)| masker.visible_value(LabelScope::Row, name, id) == id;
     match predicate {
         Predicate::Line(filter) => text_prefilter(masker, filter).map(Predicate::Line),
-        Predicate::Record(filter) if filter.id_pairs().all(is_visible) => {
+        // A test of an attribute by name may be a guess at its hidden value.
+        Predicate::Record(filter) if filter.attributes.is_empty() && filter.id_pairs().all(is_visible) => {
             let text = text_prefilter(masker, &filter.text)?;
             Some(Predicate::Record(Arc::new(RecordFilter { text, ..RecordFilter::clone(filter) })))
         }

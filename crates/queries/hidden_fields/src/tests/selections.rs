@@ -87,7 +87,9 @@ fn predicate(random: &mut StdRng, signal: Signal) -> Predicate {
         (Signal::Line, 0) if random.random() => {
             let word =
                 pick(random, &["secret", "SECRET@", "status", MASK, "7777", "77", "a", "10.77", "200"]);
-            Predicate::Record(Arc::new(model::RecordFilter::of_word(word, random.random_bool(0.3)).unwrap()))
+            Predicate::Record(Arc::new(
+                model::RecordFilter::of_words(&[word], random.random_bool(0.3)).unwrap(),
+            ))
         }
         (Signal::Line, 0..3) => {
             let any = (0..random.random_range(1..3)).map(|_| needle(random)).collect();

@@ -5,14 +5,15 @@
 //! line filter, and the engine runs the other two stages. `required_fields` also passes `status="500"` to the
 //! store as a required field value.
 
+use super::search::SearchCondition;
 use crate::reserved_labels::EXTRACTED_SUFFIX;
 use base::{Error, Result};
-use logql_syntax::ast::{LabelFilter, LineFilter, LineOp, LineOperand, NameOrMatcher, Search, Stage, terms};
+use logql_syntax::ast::{LabelFilter, LineFilter, LineOp, LineOperand, NameOrMatcher, Search, Stage};
 use logql_syntax::capture::{Piece, pieces};
 use logql_syntax::properties::{Evaluation, LabelEffect, TextEffect};
 use model::filter::TimeSet;
 use model::go_regex::GoRegex;
-use model::{FieldValue, MatchOp, Matcher, Needle, Predicate, RecordFilter};
+use model::{FieldValue, MatchOp, Matcher, Needle, Predicate};
 use query_shared::join::{Join, trace_id};
 use std::sync::Arc;
 
@@ -20,8 +21,8 @@ use std::sync::Arc;
 /// that have the label and streams that lack it are read separately.
 const FILTERED_LABELS_MAX: usize = 2;
 
-/// Maximum number of searches for ids that are pushed down. Each doubles the number of selections too.
-const ID_SEARCHES_MAX: usize = 2;
+/// Maximum number of selections into which the labels of searches may divide a selection.
+const SEARCH_SELECTIONS_MAX: usize = 16;
 
 /// A pipeline divided between store and engine.
 #[derive(Debug)]
@@ -30,25 +31,14 @@ pub struct Pushdown {
     pub predicates: Vec<Predicate>,
     /// Conditions on labels. Where a stream lacks the label, they apply to the metadata of its rows.
     pub label_matchers: Vec<Matcher>,
-    /// Searches for the lines of traces or spans.
-    pub id_searches: Vec<IdSearch>,
+    /// Conditions of searches that the labels of a stream can satisfy too.
+    pub label_searches: Vec<SearchCondition>,
     /// Field values that label filters after a parser require.
     pub fields: Vec<FieldValue>,
     /// Stages for the engine. They rely on the store having applied all conditions above.
     pub remaining_stages: Vec<Stage>,
     /// Where each stage is evaluated, in query order.
     pub placements: Vec<Placement>,
-}
-
-/// A search for ids, which divides the streams in two.
-#[derive(Debug)]
-pub struct IdSearch {
-    /// Matches the streams that have one of the ids as a label. All their lines pass.
-    pub with_id: Matcher,
-    /// Matches the other streams.
-    pub without_id: Matcher,
-    /// Condition on the lines of the other streams.
-    pub predicate: Predicate,
 }
 
 /// Place where a stage is evaluated.
@@ -74,7 +64,7 @@ impl Pushdown {
         let mut pushdown = Self {
             predicates: Vec::new(),
             label_matchers: Vec::new(),
-            id_searches: Vec::new(),
+            label_searches: Vec::new(),
             fields: required_fields(stages),
             remaining_stages: Vec::new(),
             placements: Vec::with_capacity(stages.len()),
@@ -127,23 +117,27 @@ impl Pushdown {
     }
 
     fn push_search(&mut self, search: &Search) -> Result<Placement> {
-        let (filters, id_label) = record_filters(search)?;
-        if id_label.is_some() && self.id_searches.len() >= ID_SEARCHES_MAX {
-            return Ok(Placement::Engine);
-        }
-        for filter in filters {
-            let with_id = id_label.map(|label| Matcher::any_of(label, filter.ids.iter().map(String::as_str)));
-            let predicate = Predicate::Record(Arc::new(filter));
-            match with_id.transpose()? {
-                Some(with_id) => {
-                    let op = if with_id.op == MatchOp::Equal { MatchOp::NotEqual } else { MatchOp::NotRegex };
-                    let without_id = Matcher::new(&with_id.name, op, &with_id.value)?;
-                    self.id_searches.push(IdSearch { with_id, without_id, predicate });
-                }
-                None => self.predicates.push(predicate),
+        let conditions = SearchCondition::all_of(search)?;
+        let condition_count = conditions.len();
+        let mut pushed_count = 0;
+        for condition in conditions {
+            let selections: usize =
+                self.label_searches.iter().map(SearchCondition::selection_count).product();
+            if selections * condition.selection_count() > SEARCH_SELECTIONS_MAX {
+                continue;
+            }
+            pushed_count += 1;
+            if condition.labels.is_empty() {
+                self.predicates.push(Predicate::Record(condition.filter));
+            } else {
+                self.label_searches.push(condition);
             }
         }
-        Ok(Placement::Store)
+        Ok(match pushed_count {
+            count if count == condition_count => Placement::Store,
+            0 => Placement::Engine,
+            _ => Placement::StoreAndEngine,
+        })
     }
 
     /// Lets the store drop the rows whose metadata fails `join`. A row that lacks the label is kept if the
@@ -185,23 +179,6 @@ impl Pushdown {
         self.label_matchers.extend(matchers.into_iter().cloned());
         Placement::Store
     }
-}
-
-/// Returns the filters that a line must all pass to match `search`. For an id search, also returns the stream label that can match a whole
-/// stream.
-///
-/// # Errors
-/// [`base::ErrorKind::Invalid`] if a word is too long or an id is malformed.
-pub fn record_filters(search: &Search) -> Result<(Vec<RecordFilter>, Option<&'static str>)> {
-    Ok(match search {
-        Search::Words(text) => {
-            let filters =
-                terms(text).into_iter().map(|term| RecordFilter::of_word(term.text, term.is_excluded));
-            (filters.collect::<Result<_>>()?, None)
-        }
-        Search::Traces(ids) => (vec![trace_id::lines_of_traces(ids)?], Some(trace_id::OTLP_LABEL)),
-        Search::Spans(ids) => (vec![trace_id::lines_of_spans(ids)?], Some(trace_id::SPAN_LABELS[0])),
-    })
 }
 
 /// Returns the field values that a line must have to pass `stages`. They come from `=` filters after `json` or `logfmt`, up to the next

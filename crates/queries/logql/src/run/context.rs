@@ -4,7 +4,8 @@ use super::attempts::Attempt;
 use super::limits;
 use super::series_limit::SeriesLimit;
 use super::{PartialResults, QueryOutcome};
-use crate::plan::pushdown::{IdSearch, Pushdown};
+use crate::plan::pushdown::Pushdown;
+use crate::plan::search::SearchCondition;
 use crate::reserved_labels::METRIC_NAME_LABEL;
 use crate::run::LogEngine;
 use crate::volume::index_stats;
@@ -113,9 +114,9 @@ impl<'a> QueryContext<'a> {
             selections =
                 selections.into_iter().flat_map(|selection| split_by_label(selection, same_label)).collect();
         }
-        for search in &pushdown.id_searches {
+        for search in &pushdown.label_searches {
             selections =
-                selections.into_iter().flat_map(|selection| split_by_id_label(selection, search)).collect();
+                selections.into_iter().flat_map(|selection| split_by_search(selection, search)).collect();
         }
         selections
     }
@@ -298,13 +299,20 @@ fn split_by_label(selection: Selection, conditions: &[&Matcher]) -> [Selection; 
     [with_label, without_label]
 }
 
-/// Splits a selection by whether streams have an id of `search` as a label.
-fn split_by_id_label(mut selection: Selection, search: &IdSearch) -> [Selection; 2] {
-    let mut with_id = selection.clone();
-    with_id.matchers.push(search.with_id.clone());
-    selection.matchers.push(search.without_id.clone());
-    selection.predicates.push(search.predicate.clone());
-    [with_id, selection]
+/// Splits a selection by the first label of `search` that a stream has. The lines of streams without any are tested.
+fn split_by_search(mut selection: Selection, search: &SearchCondition) -> Vec<Selection> {
+    let mut parts = Vec::new();
+    for label in &search.labels {
+        if !search.is_negated() {
+            let mut hits = selection.clone();
+            hits.matchers.push(label.hits.clone());
+            parts.push(hits);
+        }
+        selection.matchers.push(label.others.clone());
+    }
+    selection.predicates.push(Predicate::Record(search.filter.clone()));
+    parts.push(selection);
+    parts
 }
 
 /// Splits each selection that filters on an id-like field value, so that the store can find the value with a text search. Lines with the

@@ -16,8 +16,8 @@ pub const OTLP_LABEL: &str = "trace_id";
 /// Labels that hold trace ids. If a line has several, the first in this list wins.
 pub const LABELS: [&str; 6] = [OTLP_LABEL, "traceid", "traceID", "traceId", "TraceId", ANY_LABEL];
 
-/// Labels that hold span ids. The first is OTLP's name.
-pub const SPAN_LABELS: [&str; 5] = ["span_id", "spanid", "spanID", "spanId", "SpanId"];
+/// Labels that hold span ids.
+const SPAN_LABELS: [&str; 5] = ["span_id", "spanid", "spanID", "spanId", "SpanId"];
 
 /// Substring that [`find`] searches for to locate `trace` or `Trace`.
 pub const NAME_PART: &[u8] = b"race";
@@ -87,7 +87,8 @@ fn find_unnamed(text: &[u8]) -> Option<TraceId> {
     })
 }
 
-/// The filter for the log lines of the traces with these `ids`. It finds an id anywhere in the text, so it needs no name there.
+/// The filter for the log lines of the traces with these `ids`. It finds an id anywhere in the text and in the record's attributes,
+/// so it needs no name there.
 ///
 /// # Errors
 /// [`base::ErrorKind::Invalid`] if a string is not a valid id.
@@ -104,7 +105,7 @@ pub fn lines_of_spans<'i>(ids: impl IntoIterator<Item = &'i String>) -> Result<R
 }
 
 /// Builds the filter for the ids `given`, which have up to `digits` digits. Each id is searched for in the
-/// text, and compared with the values of `labels`. `kind` is used only in the error message.
+/// text and the attributes, and compared with the values of `labels`. `kind` is used only in the error message.
 fn lines_with_ids<'i>(
     (kind, digits): (&str, usize),
     labels: &[&str],
@@ -127,7 +128,7 @@ fn lines_with_ids<'i>(
         ids.extend(forms.into_iter().chain([text.as_str()]).filter(|form| is_id(form)).flat_map(cased));
     }
     let id_names = labels.iter().copied().map(str::to_owned).collect();
-    Ok(RecordFilter { text: LineFilter { negated: false, any }, searches_values: false, id_names, ids })
+    Ok(RecordFilter { text: LineFilter { negated: false, any }, id_names, ids, attributes: Vec::new() })
 }
 
 /// Parses the id in `rest`, the text after the word `trace`, such as `_id=…` or `parent: 00-…`. The usual

@@ -50,7 +50,7 @@ pub const TOOL: Tool = Tool {
     parameters: &[
         optional(
             "text",
-            "Words that the text or attributes of a line have, in any case: timeout -health \"card refused\".",
+            "Words that the text or attributes of a line have, in any case: timeout OR refused -health \"card refused\" status:500.",
         ),
         optional("service", "Only lines of this service."),
         Parameter {

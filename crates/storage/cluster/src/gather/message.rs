@@ -6,7 +6,7 @@
 
 use base::{ByteBudget, Error, Result};
 use bytes::Bytes;
-use model::filter::TimeSet;
+use model::filter::{AttributeTest, TimeSet};
 use model::go_regex::GoRegex;
 use model::{
     Batch, BatchBuilder, Completeness, Direction, LabelsRef, LineFilter, MatchOp, Matcher, Needle, Predicate,
@@ -53,9 +53,13 @@ enum PredicateMessage {
     Record {
         negated: bool,
         any: Vec<NeedleMessage>,
+        /// Always true. Nodes of the previous release require it.
         searches_values: bool,
         id_names: Vec<String>,
         ids: BTreeSet<String>,
+        /// Needles for metadata by its name.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        attributes: Vec<(String, NeedleMessage)>,
     },
     Key([u8; 16]),
     Times(Vec<i64>),
@@ -334,9 +338,14 @@ fn predicate_message(predicate: &Predicate) -> PredicateMessage {
         Predicate::Record(filter) => PredicateMessage::Record {
             negated: filter.text.negated,
             any: filter.text.any.iter().map(needle).collect(),
-            searches_values: filter.searches_values,
+            searches_values: true,
             id_names: filter.id_names.clone(),
             ids: filter.ids.clone(),
+            attributes: filter
+                .attributes
+                .iter()
+                .map(|test| (test.name.clone(), needle(&test.value)))
+                .collect(),
         },
         Predicate::Key(key) => PredicateMessage::Key(*key),
         // Understood by all versions. Rows that contain a key elsewhere pass too, and the querying node drops
@@ -360,9 +369,11 @@ fn predicate(message: PredicateMessage) -> Result<Predicate> {
             Predicate::Line(LineFilter { negated, any })
         }
         PredicateMessage::Metadata(message) => Predicate::Metadata(matcher(message)?),
-        PredicateMessage::Record { negated, any, searches_values, id_names, ids } => {
+        PredicateMessage::Record { negated, any, id_names, ids, attributes, .. } => {
             let text = LineFilter { negated, any: any.into_iter().map(needle).collect::<Result<_>>()? };
-            Predicate::Record(Arc::new(RecordFilter { text, searches_values, id_names, ids }))
+            let test = |(name, value)| needle(value).map(|value| AttributeTest { name, value });
+            let attributes = attributes.into_iter().map(test).collect::<Result<_>>()?;
+            Predicate::Record(Arc::new(RecordFilter { text, id_names, ids, attributes }))
         }
         PredicateMessage::Key(key) => Predicate::Key(key),
         PredicateMessage::Times(times_ns) => Predicate::Times(TimeSet::new(times_ns)),

@@ -14,7 +14,7 @@ use crate::RunSlice;
 use crate::filter::gram::{self, ID_BYTES_MIN};
 use crate::filter::{self, word::WordGrams};
 use model::Signal;
-use model::filter::is_searched;
+use model::filter::is_indexed;
 use model::span::{LONG_SPAN_NS, duration_ns_of, trace_id_of};
 use xxhash_rust::xxh3::xxh3_64;
 
@@ -195,7 +195,7 @@ impl BlockKeys {
                 for (name, value) in set.pairs() {
                     if self.keys.insert(Kind::Metadata.key(filter::value_key(name, value))) {
                         self.keys.insert(Kind::MetadataName.key(xxh3_64(name)));
-                        if self.covers_attributes && is_searched(name, value) {
+                        if self.covers_attributes && is_indexed(name, value) {
                             values.extend_from_slice(value);
                             ends.push(values.len() as u32);
                         }

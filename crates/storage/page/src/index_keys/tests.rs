@@ -66,7 +66,7 @@ fn all_naive_keys<'r>(signal: Signal, rows: impl Iterator<Item = RowRef<'r>>) ->
     let mut keys = naive_keys(signal, rows.iter().copied());
     if signal == Signal::Line {
         let pairs = rows.iter().flat_map(|row| row.metadata.pairs());
-        let values = pairs.filter(|(name, value)| model::filter::is_searched(name, value));
+        let values = pairs.filter(|(name, value)| model::filter::is_indexed(name, value));
         let as_line = |(_, body)| RowRef { ts_ns: 0, body, metadata: model::LabelsRef::EMPTY };
         keys.extend(naive_keys(signal, values.map(as_line)));
         keys.extend([0, 1].map(|number| Kind::Mark.key(number)));
@@ -183,7 +183,7 @@ fn a_word_rules_out_only_blocks_that_have_the_keys_of_their_attributes() {
     let line = b"order failed";
     let metadata = Labels::from_pairs([("exception_message", "Deadlock detected")]);
     let may_have = |keys: &[u64], word: &str| {
-        let filter = model::RecordFilter::of_word(word, false).unwrap();
+        let filter = model::RecordFilter::of_words(&[word], false).unwrap();
         may_match(keys, &required(Signal::Line, Predicate::Record(filter.into())))
     };
     let keys = keys_of(Signal::Line, line, &metadata);
@@ -192,6 +192,19 @@ fn a_word_rules_out_only_blocks_that_have_the_keys_of_their_attributes() {
     let of_earlier_release =
         Vec::from_iter(naive_keys(Signal::Line, [row].into_iter()).into_iter().map(stored));
     assert!(may_have(&of_earlier_release, "deadlock"));
+}
+
+#[test]
+fn a_field_rules_out_only_blocks_without_its_name_or_its_value() {
+    let metadata = Labels::from_pairs([("detected_level", "error"), ("request_id", "7f3a9c2e41d8b6057")]);
+    let keys = keys_of(Signal::Line, b"order failed", &metadata);
+    let may_have = |(name, value): (&str, &str)| {
+        let mut filter = model::RecordFilter::of_words(&[format!("{name}={value}").as_str()], false).unwrap();
+        filter.add_field(&model::filter::FieldTerm { name, value, is_prefix: false }).unwrap();
+        may_match(&keys, &required(Signal::Line, Predicate::Record(filter.into())))
+    };
+    assert_eq!([("request_id", "7F3A9C2E41D8B6057"), ("level", "error")].map(may_have), [true, true]);
+    assert_eq!([("request_id", "11d8b60577f3a9c2e"), ("zone", "7")].map(may_have), [false, false]);
 }
 
 proptest! {

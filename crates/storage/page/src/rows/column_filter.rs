@@ -21,8 +21,8 @@ pub struct ColumnFilter {
 }
 
 impl ColumnFilter {
-    /// Searches the columns of `lines` if the request has only text conditions and `runs` contain enough rows. If the page
-    /// `has_attributes`, a condition that metadata can also satisfy does not count as a text condition.
+    /// Searches the columns of `lines` if the request has only text conditions and `runs` contain enough rows. A condition that
+    /// the metadata of the page can also satisfy does not count as a text condition.
     ///
     /// # Errors
     /// [`base::ErrorKind::Corrupt`].
@@ -34,7 +34,7 @@ impl ColumnFilter {
     ) -> Result<Self> {
         let mut filter = Self::default();
         let texts = request.conditions().iter().map(|condition| match condition {
-            Condition::Text(text) if text.record.is_none() || !has_attributes => Some(text),
+            Condition::Text(text) if !text.tests_metadata(has_attributes) => Some(text),
             _ => None,
         });
         let Some(texts) = texts.collect::<Option<Vec<&TextCondition>>>() else { return Ok(filter) };

@@ -11,6 +11,7 @@ fn words_become_line_filters_for_other_servers() {
         to_line_filters(r#" a.b -health "card refused" -"5 0" "" / "#),
         r#"{service_name=~".+"} |~ "(?i)a\\.b" !~ "(?i)health" |~ "(?i)card refused" !~ "(?i)5 0" |~ "(?i)/""#
     );
+    assert_eq!(to_line_filters("a OR b"), r#"{service_name=~".+"} |~ "(?i)a|b""#);
 }
 
 #[test]
@@ -20,6 +21,7 @@ fn queries_are_no_words() {
         r#""card refused""#,
         "/api/cart",
         "(timeout",
+        "db (timeout OR refused)",
         "Connection refused (os error 111)",
     ] {
         assert!(is_only_words(text), "{text}");
@@ -30,6 +32,8 @@ fn queries_are_no_words() {
         assert!(!is_only_words(text), "{text}");
     }
     assert_eq!(metric_names("timeout -health"), ["timeout", "health"]);
+    assert_eq!(metric_names("GET /api/orders"), ["GET", "api", "orders"]);
+    assert_eq!(metric_names("Mozilla/5.0"), ["Mozilla"]);
     assert!(metric_names("up == 0").is_empty() && metric_names("1 - 1").is_empty());
 }
 

@@ -5,6 +5,8 @@ use proptest::prelude::*;
 fn query() -> RecentQuery {
     let text = Needle::text(b"with \xff bytes");
     let regex = Needle::Regex(Arc::new(GoRegex::new("time.?out").unwrap()));
+    let mut record = RecordFilter::of_words(&["00f067aa0ba902b7"], true).unwrap();
+    record.add_field(&model::filter::FieldTerm { name: "status", value: "500", is_prefix: false }).unwrap();
     RecentQuery {
         tenant: Tenant::new("t1").unwrap(),
         signal: Signal::Span,
@@ -13,7 +15,7 @@ fn query() -> RecentQuery {
         predicates: vec![
             Predicate::Line(LineFilter { negated: true, any: vec![text, regex] }),
             Predicate::Metadata(Matcher::new("level", MatchOp::Equal, "error").unwrap()),
-            Predicate::Record(Arc::new(RecordFilter::of_word("00f067aa0ba902b7", true).unwrap())),
+            Predicate::Record(Arc::new(record)),
             Predicate::Key([7; 16]),
             Predicate::Times(TimeSet::new(vec![3, -1])),
         ],

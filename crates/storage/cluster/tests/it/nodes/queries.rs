@@ -304,7 +304,7 @@ async fn other_nodes_search_text_and_metadata() {
         }
         expected.extend((ts_ns % 50 == 0).then_some(text));
     }
-    let predicates = vec![Predicate::Record(Arc::new(RecordFilter::of_word("timeout", false).unwrap()))];
+    let predicates = vec![Predicate::Record(Arc::new(RecordFilter::of_words(&["timeout"], false).unwrap()))];
     let search = Selection { predicates, ..selection(Direction::Forward) };
     assert_eq!(cluster.query(0, search.clone()).await, (expected.clone(), Vec::new()));
     let first = Selection { row_limit: Some(5), limit_hint: Some(5), ..search.clone() };

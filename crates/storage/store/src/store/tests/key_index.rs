@@ -119,7 +119,7 @@ async fn a_search_opens_only_the_blocks_with_its_keys() {
     assert_eq!(cost(&store, containing(&["QuotaQuota"], false)).await, (1, 1));
     assert_eq!(cost(&store, with_metadata("name2", MatchOp::Equal, &id(7, 4))).await, (lines(7).len(), 1));
     let search = |word: &str| {
-        let filter = model::RecordFilter::of_word(word, false).unwrap();
+        let filter = model::RecordFilter::of_words(&[word], false).unwrap();
         Selection { predicates: vec![Predicate::Record(filter.into())], ..selection(Direction::Backward) }
     };
     assert_eq!(cost(&store, search("quotaquota")).await, (1, 1));

@@ -1,34 +1,34 @@
 //! Searches of text and metadata: `| search "a -b"`, `| trace "ID"`, `| span "ID"`.
 
-use crate::plan::pushdown::record_filters;
+use crate::plan::search::SearchCondition;
 use crate::run::pipeline::labels::{Name, StreamLabels};
 use base::Result;
 use logql_syntax::ast::Search;
-use model::{RecordFilter, RowRef};
+use model::{Matcher, RowRef};
 
 /// A compiled search.
 #[derive(Debug)]
 pub struct SearchFilter {
-    filters: Vec<RecordFilter>,
-    /// Name of the stream label that may also hold the id.
-    id_label: Option<&'static str>,
+    conditions: Vec<SearchCondition>,
 }
 
 impl SearchFilter {
     /// Compiles `search`.
     ///
     /// # Errors
-    /// Errors of [`record_filters`].
+    /// Errors of [`SearchCondition::all_of`].
     pub fn compile(search: &Search) -> Result<Self> {
-        let (filters, id_label) = record_filters(search)?;
-        Ok(Self { filters, id_label })
+        Ok(Self { conditions: SearchCondition::all_of(search)? })
     }
 
     /// Whether the `stored` row of `stream` passes.
     pub fn holds(&self, stored: &RowRef<'_>, stream: &StreamLabels) -> bool {
-        let id = self.id_label.and_then(|label| stream.get(Name::new(label)));
-        self.filters
-            .iter()
-            .all(|filter| id.is_some_and(|id| filter.ids.contains(id)) || filter.matches(stored))
+        let matches = |matcher: &Matcher| {
+            stream.get(Name::new(&matcher.name)).is_some_and(|value| matcher.matches(value))
+        };
+        self.conditions.iter().all(|condition| {
+            let has_label = condition.labels.iter().any(|label| matches(&label.hits));
+            if has_label { !condition.is_negated() } else { condition.filter.matches(stored) }
+        })
     }
 }
