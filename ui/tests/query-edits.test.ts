@@ -104,6 +104,7 @@ test('kept values are listed and released', async () => {
 
 test('the wanted words of a search are marked', async () => {
   expect(searchedTexts(await logql(wordsToQuery('Null -health "a b" -"c d"')))).toEqual(['Null', 'a b'])
+  expect(searchedTexts(await logql(wordsToQuery('(refus* OR status:500)')))).toEqual(['refus', '500'])
 })
 
 test('counts leave out stages of the result, and errors of parsers', async () => {

@@ -57,5 +57,17 @@ test('a pasted order number or mail address gives one timeline of all services',
 
   await rows.filter({ hasText: 'charge' }).last().click()
   await expect.poll(() => page.url()).toMatch(/traces.*id=[0-9a-f]{32}/)
+
+  const paste = async (text: string) => {
+    await page.keyboard.press('Control+k')
+    await page.getByRole('combobox', { name: 'Search or jump' }).fill(text)
+    await page.keyboard.press('Enter')
+  }
+  const traceId = new URL(page.url()).searchParams.get('id')
+  const requestId = '9c2e41d8b60577f3a9c2e41d8b60577f'
+  await paste(`${requestId}.`)
+  await expect.poll(() => page.url()).toMatch(new RegExp(`logs.*${requestId}`))
+  await paste(`${traceId}`)
+  await expect.poll(() => page.url()).toMatch(new RegExp(`traces.*id=${traceId}`))
   expectNoErrors(page)
 })

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { isWords, pairsToQuery, withTrailingWords, wordsToQuery } from './logql'
+import { isWords, phraseQuery, withTrailingWords, wordsToQuery } from './logql'
 
 test('any pasted text is a search, and a mistyped query is none', () => {
   const pasted = ['Connection refused (os error 111)', 'open() failed', '{"level":"info"}', 'got {a="b"}', '(a', '404']
@@ -24,14 +24,13 @@ test('words after a selector are a search in its streams, and LogQL stays as it 
   expect(queries.map(withTrailingWords)).toEqual(queries)
 })
 
-test('words that are all pairs can become filters', () => {
-  const queries = ['service_name=payment level=error', 'status=500 timeout', 'timeout'].map((text) =>
-    wordsToQuery(text),
-  )
-  expect([...queries, '{a="b"}'].map(pairsToQuery)).toEqual([
-    '{service_name=~".+"} | service_name="payment" | detected_level="error"',
-    '',
-    '',
-    '',
-  ])
+test('alternatives and pairs reach the server', () => {
+  for (const text of ['("a b" OR c) -health', 'msg="card refused" -status:200']) {
+    expect(wordsToQuery(text)).toBe(`{service_name=~".+"} | search \`${text}\``)
+  }
+  expect(wordsToQuery('id=7 msg="card refused"', true)).toBe('{service_name=~".+"} | search "id=7 msg=card refused"')
+})
+
+test('a phrase ends at a quote', () => {
+  expect(phraseQuery('-a b"c', '{a="b"}')).toBe('{a="b"} | search `"-a b" "c"`')
 })

@@ -32,14 +32,33 @@ export function isWords(text: string): boolean {
   return text.trim() !== '' && !(name && (FUNCTIONS.test(name) || SELECTOR.test(rest)))
 }
 
-/** Words and phrases, which may be excluded, without the brackets, stray quotes and dashes of a pasted log line. */
-const TYPED_SEARCH = /^(?:-?(?:"[^"]*"|[^\s"()[\]{}-][^\s"()[\]{}]*)(?:\s+|$))+$/
+/** Words, phrases and pairs, which may be excluded, without the brackets, stray quotes and dashes of a pasted log line. */
+const TYPED_SEARCH = /^(?:-?(?:(?:[a-z][\w.-]*[=:])?"[^"]*"|[^\s"()[\]{}-][^\s"()[\]{}]*)(?:\s+|$))+$/i
+/** The start of `name="value"`, up to the quote. */
+const QUOTED_PAIR = /(?<=^|\s)([a-z][\w.-]*=)"(?=[\w/])/gi
+
+/** Parentheses around alternatives belong to a typed search. */
+const isTypedSearch = (words: string) =>
+  TYPED_SEARCH.test(words.includes(' OR ') ? words.replace(/[()]/g, '') : words)
+
+/** The words of any text. The first word of a quoted value stays with its name, so that it is found as a field. */
+const plainWords = (text: string) =>
+  text
+    .replace(QUOTED_PAIR, '$1')
+    .match(/[^\s"-][^\s"]*/g)
+    ?.join(' ')
 
 /** Turns `timeout -health "card refused"` into a query. The server reads the words. A pasted text excludes nothing. */
 export function wordsToQuery(text: string, isPasted = false): string {
   const words = text.trim()
-  const plain = !isPasted && TYPED_SEARCH.test(words) ? words : words.match(/[^\s"-][^\s"]*/g)?.join(' ')
+  const plain = !isPasted && isTypedSearch(words) ? words : plainWords(words)
   return `${ALL_STREAMS} | search ${quoted(plain ?? words)}`
+}
+
+/** The query for the lines that have `text` as a phrase. A phrase cannot contain a quote, so it ends there. */
+export function phraseQuery(text: string, selector = ALL_STREAMS): string {
+  const phrases = text.split('"').map((part) => `"${part}"`)
+  return `${selector} | search ${quoted(phrases.join(' '))}`
 }
 
 const SELECTOR_AND_WORDS = /^(\{(?:"(?:\\.|[^"\\])*"|`[^`]*`|[^}"`])*\})\s+([\p{L}\p{N}"-][^|]*)$/u
@@ -47,17 +66,7 @@ const SELECTOR_AND_WORDS = /^(\{(?:"(?:\\.|[^"\\])*"|`[^`]*`|[^}"`])*\})\s+([\p{
 /** Turns `{app="shop"} timeout`, which is no LogQL, into a search in these streams. Any other query stays as it is. */
 export function withTrailingWords(query: string): string {
   const [, selector, words = ''] = SELECTOR_AND_WORDS.exec(query) ?? []
-  return TYPED_SEARCH.test(words) ? `${selector} | search ${quoted(words)}` : query
-}
-
-/** For a search whose words are all pairs such as `level=error`, the query that filters by these labels; otherwise empty. */
-export function pairsToQuery(query: string): string {
-  const [, selector, words = ''] = /^(\{[^}]*\}) \| search "([^"\\]+)"$/.exec(query) ?? []
-  const filters = words.split(/\s+/).map((word) => {
-    const [, name, value = ''] = /^([a-z_]\w*)=(.+)$/i.exec(word) ?? []
-    return name && `${name === 'level' ? LEVEL_FIELD.name : name}=${quoted(value)}`
-  })
-  return filters.every(Boolean) ? [selector, ...filters].join(' | ') : ''
+  return isTypedSearch(words) ? `${selector} | search ${quoted(words)}` : query
 }
 
 /** The query for the lines of these traces, wherever a line has the id. */

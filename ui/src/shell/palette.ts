@@ -1,7 +1,8 @@
 // The search of the palette, and the entries that are made from what was typed or pasted.
 
 import type { IconName } from '../components/Icon.svelte'
-import { go, href, route } from '../state/route.svelte'
+import { loadPart } from '../state/parts'
+import { go, href, open, route } from '../state/route.svelte'
 import { parseTime } from '../state/time'
 import { grafanaLink } from './grafana'
 
@@ -23,10 +24,18 @@ const SHOWN_MAX = 40
 /** Entries that stay above the sections of the manual. */
 const LEADING_MAX = 6
 
+/** Request ids look like trace ids, so an id without a trace leads to its lines. */
+async function openId(id: string): Promise<void> {
+  const tempo = await loadPart(() => import('../api/tempo'))
+  const trace = await tempo?.fetchTrace(id).catch(() => undefined)
+  open(trace ? href('traces', { id }) : href('logs', { q: id }))
+}
+
 /** Entries for a text that is itself an id, a time or an address. */
 function pasted(text: string): PaletteEntry[] {
   if (/^[0-9a-f]{16}([0-9a-f]{16})?$/i.test(text)) {
-    return [{ title: `Trace ${text}`, kind: 'open', icon: 'traces', url: href('traces', { id: text.toLowerCase() }) }]
+    const run = () => void openId(text.toLowerCase())
+    return [{ title: `Trace or lines of ${text}`, kind: 'open', icon: 'traces', run }]
   }
   const link = grafanaLink(text)
   if (link) return [{ title: `Open the query of the Grafana link`, kind: 'open', icon: 'link', url: link }]
@@ -57,7 +66,8 @@ export function findEntries(text: string, all: PaletteEntry[], guides: PaletteEn
   })
   const sorted = wanted ? matching.toSorted((a, b) => rank(a) - rank(b)) : matching
   if (words.length === 0) return sorted.slice(0, SHOWN_MAX)
-  const q = text.trim()
+  // An id that was copied from a sentence may end with its full stop.
+  const q = text.trim().replace(/^(?=.*[\d@])(\S*[\w-]{4})[.,;]$/, '$1')
   const follow: PaletteEntry = {
     title: `Follow “${q}” through all services`,
     kind: 'timeline',

@@ -3,9 +3,8 @@
   import { fetchLogValues } from '../../api/loki'
   import { ParsedQuery } from '../../api/parsedQuery'
   import { parseQuery } from '../../api/syntax'
-  import { countQuery, pairsToQuery, SEARCH_STAGES, stageName, stagesOf } from '../../language/logql'
+  import { countQuery, SEARCH_STAGES, stageName, stagesOf } from '../../language/logql'
   import { query as ask } from '../../api/query.svelte'
-  import EmptyState from '../../components/EmptyState.svelte'
   import NoData from '../../components/NoData.svelte'
   import { edited, firstSelector, removal } from '../../language/syntax'
   import { route } from '../../state/route.svelte'
@@ -13,7 +12,6 @@
 
   let { query, run }: { query: string; run: (query: string) => void } = $props()
 
-  const asFilters = $derived(pairsToQuery(query))
   const parsed = new ParsedQuery(() => query, 'logql')
   /** The stage whose removal finds the fewest lines, and so stays closest to the question. */
   const without = ask(async (signal) => {
@@ -32,13 +30,7 @@
   })
 </script>
 
-{#if asFilters}
-  <div role="status">
-    <EmptyState text="No line has these words in its text.">
-      <button class="button" onclick={() => run(asFilters)}>Use them as filters on labels</button>
-    </EmptyState>
-  </div>
-{:else if parsed.last.text === query}
+{#if parsed.last.text === query}
   {const found = $derived(without.isAwaited ? undefined : without.data)}
   <NoData
     kind="logs"

@@ -5,10 +5,11 @@ import type { Line } from '../../api/loki'
 import { SEARCH_STAGES, stageName, stagesOf } from '../../language/logql'
 import { findAll, type Syntax } from '../../language/syntax'
 
-/** The words and phrases of a search that have no `-` before them. */
+/** The words and phrases of a search that have no `-` before them. Of a pair, the value is marked, which every format has. */
 const wantedTerms = (text: string) =>
-  (text.match(/-?"[^"]*"|\S+/g) ?? [])
-    .filter((term) => !term.startsWith('-'))
+  (text.match(/-\([^)]*\)|-?\(?(?:[\w.-]+[=:])?"[^"]*"|\S+/g) ?? [])
+    .filter((term) => !term.startsWith('-') && term !== 'OR' && term !== 'AND')
+    .map((term) => term.replace(/^[(*]+|[)*.,;]+$/g, '').replace(/^[a-z][\w.-]*[=:](?=[\w"])/i, ''))
     .map((term) => term.replace(/^"(.*)"$/, '$1'))
     .filter((term) => term.length > 1)
 

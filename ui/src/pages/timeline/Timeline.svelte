@@ -5,6 +5,7 @@
   import ErrorBox from '../../components/ErrorBox.svelte'
   import Placeholder from '../../components/Placeholder.svelte'
   import Waiting from '../../components/Waiting.svelte'
+  import { phraseQuery } from '../../language/logql'
   import { quoted } from '../../language/tokens'
   import { go, href, route } from '../../state/route.svelte'
   import { clockText, dateTimeText } from '../../state/time'
@@ -28,7 +29,7 @@
     if (event.traceId && (event.durationMs !== undefined || event.spanId)) {
       return href('traces', { id: event.traceId, span: event.spanId, ...times })
     }
-    return href('logs', { q: `{service_name=${quoted(event.service)}} |= ${quoted(wanted)}`, ...times })
+    return href('logs', { q: phraseQuery(wanted, `{service_name=${quoted(event.service)}}`), ...times })
   }
 </script>
 

@@ -3,12 +3,11 @@
 
 import { asApiError } from '../../api/client'
 import { traceOf } from '../../api/lineFields'
-import { fetchFields, fetchLines, type Level, type Line } from '../../api/loki'
+import { fetchLines, type Level, type Line } from '../../api/loki'
 import { fetchTrace, searchTraces, type Span } from '../../api/tempo'
 import { fetchTags } from '../../api/tempoTags'
 import { rowText } from '../../components/logRow'
-import { ALL_STREAMS, traceLinesQuery } from '../../language/logql'
-import { quoted } from '../../language/tokens'
+import { phraseQuery, traceLinesQuery } from '../../language/logql'
 import { incomplete } from '../../state/incomplete.svelte'
 import type { TimeRange } from '../../state/time'
 
@@ -39,7 +38,7 @@ const LINES_MAX = 500
 const TRACES_MAX = 20
 /** Spans of a trace that are all shown. Of a larger one, those that answer a request, failed, or have the text. */
 const SPANS_MAX = 200
-/** Attributes of spans and metadata of lines that are searched, and how many in one query. */
+/** Attributes of spans that are searched, and how many in one query. */
 const NAMES_MAX = 32
 const NAMES_PER_QUERY = 4
 const MARGIN_MS = 60_000
@@ -50,9 +49,9 @@ const NAMING = /id$|user|customer|client|account|order|mail|address|phone|sessio
 const TECHNICAL =
   /^(trace_?id|span_?id|detected_level|level|severity.*|service[._].*|scope.*|telemetry.*|process.*|k8s.*|host.*|os\..*|http\.(request\.method|response\.status_code|scheme|flavor)|status.*|thread.*|code\..*)$/i
 
-function searchedNames(names: string[], what: string, signal: AbortSignal): string[] {
+function searchedNames(names: string[], signal: AbortSignal): string[] {
   const own = names.filter((name) => !TECHNICAL.test(name))
-  if (own.length > NAMES_MAX) incomplete.add([`only ${NAMES_MAX} of ${own.length} ${what} were searched`], signal)
+  if (own.length > NAMES_MAX) incomplete.add([`only ${NAMES_MAX} of ${own.length} attributes of spans were searched`], signal)
   return own.toSorted((a, b) => Number(NAMING.test(b)) - Number(NAMING.test(a))).slice(0, NAMES_MAX)
 }
 
@@ -73,27 +72,18 @@ const orNone = <T>(load: Promise<T[]>, signal: AbortSignal): Promise<T[]> =>
     return []
   })
 
-async function linesWith(text: string, range: TimeRange, signal: AbortSignal): Promise<Line[]> {
-  const options = { limit: LINES_MAX, signal }
-  const inText = async () => (await fetchLines(`${ALL_STREAMS} |= ${quoted(text)}`, range, options)).lines
-  const inMetadata = async () => {
-    const fields = await fetchFields(ALL_STREAMS, range, signal)
-    const names = searchedNames(
-      fields.filter((field) => !field.parsers?.length).map((field) => field.label),
-      'fields of log lines',
-      signal,
-    )
-    if (names.length === 0) return []
-    const conditions = names.map((name) => `${name}=${quoted(text)}`).join(' or ')
-    return (await fetchLines(`${ALL_STREAMS} | ${conditions}`, range, options)).lines
-  }
-  return (await Promise.all([orNone(inText(), signal), orNone(inMetadata(), signal)])).flat()
+function linesOf(query: string, range: TimeRange, signal: AbortSignal): Promise<Line[]> {
+  const page = fetchLines(query, range, { limit: LINES_MAX, signal })
+  return orNone(
+    page.then(({ lines }) => lines),
+    signal,
+  )
 }
 
 /** Ids of traces in which a span has an attribute with this value. */
 async function tracesWith(text: string, range: TimeRange, signal: AbortSignal): Promise<string[]> {
   const scopes = await fetchTags(range, signal)
-  const names = searchedNames(scopes.find((scope) => scope.name === 'span')?.tags ?? [], 'attributes of spans', signal)
+  const names = searchedNames(scopes.find((scope) => scope.name === 'span')?.tags ?? [], signal)
   const values = [JSON.stringify(text), ...(/^\d{1,15}$/.test(text) ? [text] : [])]
   const found = await Promise.all(
     groups(names, NAMES_PER_QUERY).map((some) => {
@@ -105,14 +95,6 @@ async function tracesWith(text: string, range: TimeRange, signal: AbortSignal): 
     }),
   )
   return found.flat().map((trace) => trace.id.padStart(32, '0'))
-}
-
-function linesOfTraces(ids: string[], range: TimeRange, signal: AbortSignal): Promise<Line[]> {
-  const page = fetchLines(traceLinesQuery(ids), range, { limit: LINES_MAX, signal })
-  return orNone(
-    page.then(({ lines }) => lines),
-    signal,
-  )
 }
 
 const lineKey = (line: Line) => `${line.ns} ${JSON.stringify(line.labels)} ${line.text}`
@@ -128,7 +110,7 @@ function shownSpans(spans: Span[], text: string): { span: Span; isNamed: boolean
 
 export async function fetchTimeline(text: string, range: TimeRange, signal: AbortSignal): Promise<TimelineAnswer> {
   const [named, found] = await Promise.all([
-    linesWith(text, range, signal),
+    linesOf(phraseQuery(text), range, signal),
     orNone(tracesWith(text, range, signal), signal),
   ])
   const ids = [...new Set([...named.flatMap((line) => traceOf(line)?.traceId.padStart(32, '0') ?? []), ...found])]
@@ -147,7 +129,7 @@ export async function fetchTimeline(text: string, range: TimeRange, signal: Abor
     startMs: times.reduce((least, ms) => Math.min(least, ms), Infinity) - MARGIN_MS,
     endMs: times.reduce((most, ms) => Math.max(most, ms), -Infinity) + MARGIN_MS,
   }
-  const related = shown.length > 0 ? await linesOfTraces(shown, around, signal) : []
+  const related = shown.length > 0 ? await linesOf(traceLinesQuery(shown), around, signal) : []
   const namedKeys = new Set(named.map(lineKey))
   const lines = new Map([...named, ...related].map((line) => [lineKey(line), line]))
   const events = [
