@@ -31,9 +31,6 @@ use xxhash_rust::xxh3::xxh3_64_with_seed;
 /// A timestamp less than this far past a whole millisecond counts as coarse, because senders shift their own repeats by a few nanoseconds.
 const COARSE_NS: i64 = 100;
 
-/// Up to this number of streams, comparing each with all others is faster than sorting their rows.
-const COMPARED_STREAMS_MAX: usize = 16;
-
 /// Assigns distinct timestamps to identical lines. One instance is shared by all tenants.
 pub struct LineSpacer {
     /// The hash seed. It is random or secret where possible, so that the hashes reveal nothing. All nodes of a cluster use the same seed.
@@ -153,19 +150,19 @@ impl LineSpacer {
     }
 }
 
-/// Whether two rows of `batch` are equal. The usual push has few streams, all distinct, each with strictly
-/// ascending timestamps. It is recognised without hashing or allocating.
+/// Whether two rows of `batch` are equal. The usual stream occurs once in its push and has strictly ascending timestamps, so its
+/// rows need not be compared.
 fn has_equal_rows(batch: &Batch) -> bool {
-    let is_plain = |(at, stream): (usize, BatchStream<'_>)| {
-        at < COMPARED_STREAMS_MAX
-            && batch.streams().take(at).all(|other| other.fingerprint() != stream.fingerprint())
+    let mut counts = HashMap::<u64, usize>::default();
+    for stream in batch.streams() {
+        *counts.entry(stream.fingerprint()).or_default() += 1;
+    }
+    let is_plain = |stream: &BatchStream<'_>| {
+        counts.get(&stream.fingerprint()) == Some(&1)
             && stream.row_headers().is_sorted_by(|one, next| one.ts_ns < next.ts_ns)
     };
-    if batch.streams().enumerate().all(is_plain) {
-        return false;
-    }
-    let mut rows = Vec::with_capacity(batch.row_count() as usize);
-    for stream in batch.streams() {
+    let mut rows = Vec::new();
+    for stream in batch.streams().filter(|stream| !is_plain(stream)) {
         rows.extend(
             stream.rows().map(|row| (stream.fingerprint(), row.ts_ns, row.body, row.metadata.bytes())),
         );

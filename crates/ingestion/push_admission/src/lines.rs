@@ -38,10 +38,10 @@ const ROW_BYTES: usize = 40;
 /// Approximate bytes of a stream's labels in a batch.
 const STREAM_BYTES: usize = 128;
 
-/// How to treat identical lines with the same timestamp. This depends on the protocol.
+/// How to treat identical lines with the same timestamp.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Repeats {
-    /// They are copies of one line.
+    /// They are copies of one line, because distinct events have got distinct timestamps before.
     #[default]
     Copies,
     /// Identical lines within one request are distinct events. The sender may regroup lines into different batches when it retries.
@@ -138,7 +138,7 @@ impl<'a> LineAdmission<'a> {
         )
     }
 
-    /// Sets the meaning of equal lines in this push.
+    /// Sets the meaning of equal lines in this push, which is [`Repeats::InRequest`] otherwise.
     pub fn set_repeats(&mut self, repeats: Repeats) {
         self.admission.repeats = repeats;
     }

@@ -51,8 +51,14 @@ impl Handler for KafkaReceiver {
                 let format = BodyFormat { compression: None, message: message.clone() };
                 let body = body::complete(context, bytes.clone())?;
                 let push = Push::new(context, delivery.signal, &tenant, format, None).await?;
-                let push =
-                    Push { input_bytes: bytes.len(), body: body.bytes, is_backfill, is_joined: true, ..push };
+                let push = Push {
+                    input_bytes: bytes.len(),
+                    body: body.bytes,
+                    is_backfill,
+                    is_joined: true,
+                    is_from_trefoil: delivery.is_from_agent(),
+                    ..push
+                };
                 let outcome = store::store_push(context, delivery.signal, push, body.lease).await?;
                 // An agent resends rejected old lines as a backfill, but no rejection reaches it through Kafka. So the consumer
                 // does that in its place.

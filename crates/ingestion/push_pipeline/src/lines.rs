@@ -12,7 +12,8 @@ use model::{Ack, Batch, RejectReason, Signal};
 use push_admission::RateLimit;
 use push_admission::lines::{
     AdmissionContext, AdmittedLines, LineAdmission, LinePush, LineRejectReason, LineRejections, LineTotals,
-    NO_STREAM_TEXT, count_discarded, decode, rate_limit, rate_limit_error, store_error, totals_by_policy,
+    NO_STREAM_TEXT, Repeats, count_discarded, decode, rate_limit, rate_limit_error, store_error,
+    totals_by_policy,
 };
 use wire::port::{PushError, PushErrorReason, PushOutcome};
 
@@ -64,6 +65,16 @@ fn rejection_error(rejections: &LineRejections) -> Option<PushError> {
     Some(error)
 }
 
+/// Whether the equal lines of a push in Loki's format are copies of one line. OTLP shows this in its message, because an agent also
+/// passes on records of others unchanged.
+fn has_copies(context: &PushContext, push: &Push) -> bool {
+    // Trefoil's senders move equal events apart themselves, and may put a line that they have read twice into one request. An import
+    // sends the chunks of several replicas.
+    let has_distinct_events = push.is_from_trefoil || push.is_import;
+    let replaces_loki = context.config().file_product == "loki";
+    !push.is_otlp() && (has_distinct_events || replaces_loki)
+}
+
 impl AdmittedRows for AdmittedLines {
     const SIGNAL: Signal = Signal::Line;
 
@@ -85,7 +96,11 @@ impl AdmittedRows for AdmittedLines {
             is_backfill: push.is_backfill,
             decompressed_bytes_max: bytes_max.min(lease.decompressed_bytes_max()),
         };
-        lease.decode(|| decode(&lines))
+        let mut admitted = lease.decode(|| decode(&lines))?;
+        if has_copies(context, push) {
+            admitted.repeats = Repeats::Copies;
+        }
+        Ok(admitted)
     }
 
     fn future_ns(&self) -> Option<i64> {

@@ -53,6 +53,8 @@ pub struct Push {
     pub is_import: bool,
     /// See [`Arrival::is_joined`].
     pub is_joined: bool,
+    /// Whether the sender is Trefoil's agent or command line.
+    pub is_from_trefoil: bool,
     /// Rows that an import must not bring back.
     pub deleted_rows: Option<Arc<DeletedRows>>,
 }
@@ -91,8 +93,13 @@ impl Push {
             is_backfill: false,
             is_import: false,
             is_joined: false,
+            is_from_trefoil: false,
             deleted_rows: None,
         })
+    }
+
+    pub(crate) fn is_otlp(&self) -> bool {
+        matches!(self.format.message, MessageFormat::OtlpProto | MessageFormat::OtlpJson)
     }
 
     /// Takes checked `rows` of this push through the ingest rules.
@@ -100,14 +107,13 @@ impl Push {
     /// # Errors
     /// The errors of [`Intake::admit`].
     pub fn admit(&self, rows: &impl CheckedRows) -> base::Result<AdmittedBatch> {
-        let is_otlp = matches!(self.format.message, MessageFormat::OtlpProto | MessageFormat::OtlpJson);
         // The store exempts imports from its limits only if the tenant may backfill. Otherwise, imported series get the capacity that live
         // series leave.
         let is_import = self.is_import && self.is_backfill;
         let arrival = Arrival {
             is_backfill: self.is_backfill || self.is_import,
             is_import,
-            is_otlp,
+            is_otlp: self.is_otlp(),
             is_joined: self.is_joined,
         };
         let admitted = self.intake.admit(rows, arrival, &self.limits)?;

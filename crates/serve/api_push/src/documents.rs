@@ -12,7 +12,7 @@ use http::{StatusCode, header};
 use limits::Limits;
 use log_protocols::{Arrival, Documents, DocumentsBuilder, FieldMapping, PendingLines, Rejections};
 use model::Signal;
-use push_admission::lines::{LineAdmission, LineRejectReason, LineTotals, count_discarded};
+use push_admission::lines::{LineAdmission, LineRejectReason, LineTotals, Repeats, count_discarded};
 use push_pipeline::lines;
 use std::sync::Arc;
 use wire::WireError;
@@ -146,6 +146,8 @@ pub fn check_document_fields(limits: &Limits) -> base::Result<()> {
 }
 
 fn admit(documents: &Documents, admission: &mut LineAdmission<'_>) -> Rejections {
+    // The `RepeatTracker` has moved equal documents apart, except those with one `_id`.
+    admission.set_repeats(Repeats::Copies);
     let mut rejections = documents.rejections.clone();
     for stream in &documents.streams {
         let push = documents.push(stream, &stream.lines);

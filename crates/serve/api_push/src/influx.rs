@@ -81,7 +81,6 @@ async fn write(context: &Context, tenants: TenantsResult, request: Request) -> R
     }
     if write.has_log_lines() {
         let stored = upload.store_lines(move |message, admission| {
-            admission.set_repeats(push_admission::lines::Repeats::InRequest);
             write.visit_log_lines(message, &mut |push| {
                 admission.add(push, None);
                 Ok(())

@@ -33,6 +33,7 @@ use axum::routing::post;
 use axum::{Extension, Router};
 use http::HeaderMap;
 use model::Signal;
+use push_pipeline::{Push, store_push};
 use wire::port::paths::Paths;
 use wire::port::{AnswerFormat, Protocol, PushError, PushOutcome};
 
@@ -70,15 +71,21 @@ async fn receive(
     let tenant = tenants.single()?;
     let (parts, body) = request.into_parts();
     let is_backfill = backfill::is_backfill(context, tenant, &parts);
-    let mut body = body::read(context, body).await?;
+    let body = body::read(context, body).await?;
     match protocol.signal() {
         Signal::Line => options::reject_unsupported(&parts)?,
         Signal::Sample | Signal::Span => {}
     }
     let (format, message) = protocol.read(&parts.headers, body.bytes)?;
-    body.bytes = message;
     let policy = named_policy(&parts.headers);
-    push_pipeline::store(context.pushes(), protocol.signal(), tenant, format, body, is_backfill, policy).await
+    let push = Push::new(context.pushes(), protocol.signal(), tenant, format, policy).await?;
+    let is_from_trefoil = is_from_trefoil(&parts.headers);
+    let push = Push { input_bytes: message.len(), body: message, is_backfill, is_from_trefoil, ..push };
+    store_push(context.pushes(), protocol.signal(), push, body.lease).await
+}
+
+fn is_from_trefoil(headers: &HeaderMap) -> bool {
+    headers.get(http::header::USER_AGENT).is_some_and(|agent| agent.as_bytes().starts_with(b"trefoil/"))
 }
 
 /// Logs `error` if it is a failure of the server.

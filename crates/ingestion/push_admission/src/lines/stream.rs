@@ -111,7 +111,7 @@ impl<'a> StreamAdmission<'a> {
             truncated_metadata: LineTotals::default(),
             ambiguous_metadata: None,
             shortens_lines: limits.truncates_lines(),
-            repeats: Repeats::default(),
+            repeats: Repeats::InRequest,
             rejections: LineRejections::default(),
             own: MetadataSet::default(),
             shared: MetadataSet::default(),

@@ -16,6 +16,7 @@ pub fn context(overrides: Option<&Path>) -> Result<Context> {
     let context = Context::with_store(Arc::new(MemoryStore::new()), Pool::new(0)?);
     let limits = limits(overrides)?;
     let mut config = Config::for_tests();
+    config.file_product = "loki";
     config.auth_enabled = true;
     config.querier.multi_tenant_queries_enabled = true;
     Ok(context.with(|parts| (parts.core.config, parts.core.limits) = (Arc::new(config), limits)))

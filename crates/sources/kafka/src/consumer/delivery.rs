@@ -2,7 +2,7 @@
 //! when it is read nor on the records that are read with it.
 
 use crate::batch::Record;
-use crate::encoding::{Encoding, TIME_HEADER};
+use crate::encoding::{ENCODING_HEADER, Encoding, TIME_HEADER};
 use base::Clock;
 use base::unit::SECOND_NS;
 use bytes::Bytes;
@@ -60,6 +60,11 @@ impl Delivery<'_> {
         }
     }
 
+    /// Whether an agent has written the records.
+    pub fn is_from_agent(&self) -> bool {
+        self.records.iter().all(|record| record.header(ENCODING_HEADER).is_some())
+    }
+
     /// Returns the timestamp, in Unix nanoseconds, for a line in `record` that has none of its own. It comes
     /// from the `trefoil-time-ns` header, or else from the record's time, or else from the clock.
     pub fn time_ns(&self, record: &Record) -> i64 {
@@ -89,8 +94,8 @@ impl Delivery<'_> {
             return Ok((format, self.part(record)?));
         }
         let mut message = Vec::with_capacity(self.records.iter().map(|record| record.value.len()).sum());
-        // Producers resend records that may not have arrived. Within one OTLP request, the copies would count as separate log records.
-        let skips_copies = self.signal.keeps_repeats() && format == MessageFormat::OtlpProto;
+        // Producers resend records that may not have arrived. Within one request, the copies would count as separate log records.
+        let skips_copies = self.signal.keeps_repeats();
         let mut parts = HashSet::new();
         for record in self.records {
             let part = self.part(record)?;

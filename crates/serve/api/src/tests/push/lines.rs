@@ -93,6 +93,47 @@ async fn every_format_stores_its_lines() {
     );
 }
 
+/// A push with six equal lines, whose stream occurs twice.
+fn equal_lines() -> String {
+    let line = format!(r#"["{NOW_NS}","row skipped"]"#);
+    let stream = format!(r#"{{"stream":{{"app":"a"}},"values":[{line},{line},{line}]}}"#);
+    format!(r#"{{"streams":[{stream},{stream}]}}"#)
+}
+
+#[tokio::test]
+async fn equal_lines_of_one_request_are_events_and_a_retry_adds_none_however_it_is_cut() {
+    let store = MemoryStore::new();
+    let context = context(&store);
+    let labels = model::Labels::from_pairs([("app", "a")]);
+    let line = model::RowRef { ts_ns: NOW_NS, body: b"row skipped", metadata: model::LabelsRef::EMPTY };
+    let proto = |count| wire::loki::encode::push_body(&[(labels.as_ref(), vec![line; count])]);
+    let pushes = [
+        (JSON, equal_lines().into_bytes(), 6),
+        (JSON, equal_lines().into_bytes(), 6),
+        (PROTO, proto(4), 6),
+        (PROTO, proto(1), 6),
+        (PROTO, proto(9), 9),
+    ];
+    for (at, (content_type, body, expected)) in pushes.into_iter().enumerate() {
+        assert_eq!(post(&context, "/loki/api/v1/push", &[content_type], body).await.status, 204);
+        assert_eq!(store.row_count(), expected, "after the push {at}");
+    }
+}
+
+#[tokio::test]
+async fn equal_lines_are_copies_from_an_agent_and_with_the_file_of_loki() {
+    for (product, sender) in [("trefoil", "trefoil/0.3.0"), ("loki", "promtail/3.5.0")] {
+        let store = MemoryStore::new();
+        let context = context(&store);
+        let mut config = config::Config::clone(context.config());
+        config.file_product = product;
+        let context = context.with(|parts| parts.core.config = Arc::new(config));
+        let answer =
+            post(&context, "/loki/api/v1/push", &[JSON, ("user-agent", sender)], equal_lines()).await;
+        assert_eq!((answer.status, store.row_count()), (204, 1), "{product}");
+    }
+}
+
 type Compress<'a> = &'a dyn Fn(&[u8]) -> Vec<u8>;
 
 #[tokio::test]

@@ -45,8 +45,15 @@ fn logs_without_a_time_get_that_of_their_record() {
 #[test]
 fn pushes_may_have_snappy_and_a_cut_one_does_not_swallow_the_next() {
     let push = message(Encoding::Raw, &records(&[b"one"])).unwrap();
-    let packed = snap::raw::Encoder::new().compress_vec(&push).unwrap();
-    assert_eq!(message(Encoding::Loki, &records(&[&push, &packed])).unwrap(), [&push[..], &push].concat());
+    let next = message(Encoding::Raw, &records(&[b"two"])).unwrap();
+    let packed = snap::raw::Encoder::new().compress_vec(&next).unwrap();
+    assert_eq!(message(Encoding::Loki, &records(&[&push, &packed])).unwrap(), [&push[..], &next].concat());
     assert!(message(Encoding::Loki, &records(&[&push[..push.len() - 2], b"\x0a\x00"])).is_err());
     assert!(message(Encoding::OtlpProto, &records(&[b"hi"])).is_err(), "valid protobuf, but no request");
+}
+
+#[test]
+fn a_push_that_its_producer_has_written_twice_is_delivered_once() {
+    let push = message(Encoding::Raw, &records(&[b"one"])).unwrap();
+    assert_eq!(message(Encoding::Loki, &records(&[&push, &push])).unwrap(), push);
 }
