@@ -32,6 +32,8 @@ const SERVICE_IN_PATH: &str = r"^/var/log/(?P<service_name>[^/.]+?)(?:[-_][0-9][
 const SERVICE_IN_FILE_NAME: &str = r"/(?P<service_name>[^/.]+?)(?:[-_][0-9][^/]*)?(?:\.[^/]*)?$";
 /// Extracts the service of a file with a generic name such as `access.log`: its directory, or the directory above `logs`.
 const SERVICE_IN_FOLDER: &str = r"/(?P<service_name>[^/]+)/(?:logs?/)?(?:access|error|out|stdout|stderr|current|[0-9]+)(?:[-_][0-9][^/]*)?(?:\.[^/]*)?$";
+/// Expressions that capture `service_name` in the absolute path of a file that the user has named. The last one that matches counts.
+pub const SERVICE_IN_NAMED_PATH: [&str; 3] = [SERVICE_IN_FILE_NAME, SERVICE_IN_FOLDER, SERVICE_IN_PATH];
 /// Labels with which a user can name the service of all lines. The server derives `service_name` from them.
 const SERVICE_LABELS: [&str; 4] = ["service_name", "service", "app", "job"];
 
@@ -315,7 +317,7 @@ fn named_sources(options: &ConfigSource, labels: &Map<String, Value>) -> Vec<Val
     let stages = if names_service(labels) || options.config_file.is_some() {
         Vec::new()
     } else {
-        service_stages(&[SERVICE_IN_FILE_NAME, SERVICE_IN_FOLDER, SERVICE_IN_PATH])
+        service_stages(&SERVICE_IN_NAMED_PATH)
     };
     let paths = &options.paths;
     let mut labels = labels.clone();

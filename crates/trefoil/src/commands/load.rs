@@ -1,6 +1,7 @@
 //! `trefoil load`: imports log files unchanged, keeping the timestamps of their lines.
 
 mod exported;
+mod service;
 mod source;
 mod summary;
 
@@ -27,9 +28,12 @@ const PUSH_BYTES: usize = 2 << 20;
 /// Runs `trefoil load`.
 pub async fn run(options: LoadOptions) -> Result<()> {
     let client = Arc::new(Client::new(&options.connection)?);
+    let labels = parse_labels(&options.label, "load")?;
+    let has_labels = !options.label.is_empty();
     let settings = SourceSettings {
-        labels: parse_labels(&options.label, "load")?,
-        has_labels: !options.label.is_empty(),
+        has_service: has_labels && service::names_service(&labels),
+        labels,
+        has_labels,
         encoding: options.encoding.as_deref().map(str::parse).transpose()?,
         times: time_settings(&options)?,
         has_zone: options.timezone.is_some(),

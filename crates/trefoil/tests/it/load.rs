@@ -75,6 +75,26 @@ async fn lines_keep_their_own_times() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_file_names_its_service_unless_a_label_does() {
+    let dir = tempfile::tempdir().unwrap();
+    let mut server = Server::new("");
+    server.start().await;
+    std::fs::create_dir(dir.path().join("nginx")).unwrap();
+    let loads = [
+        ("shop.log.1", &[][..]),
+        ("nginx/access.log", &["-l", "site=eu"][..]),
+        ("out.log", &["-l", "app=mail"][..]),
+    ];
+    for (second, (file, labels)) in loads.into_iter().enumerate() {
+        std::fs::write(dir.path().join(file), format!("2020-01-01 10:00:0{second} x\n")).unwrap();
+        run(trefoil(&["load", file, "--addr", &server.url()]).args(labels).current_dir(dir.path()));
+    }
+    let rows = rows(&server, "{filename=~\".+\"}");
+    let services = Vec::from_iter(rows.iter().map(|row| row["labels"]["service_name"].as_str().unwrap()));
+    assert_eq!(services, ["shop", "nginx", "mail"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn printed_lines_can_be_loaded_into_another_server() {
     let mut from = Server::new("");
     let mut to = Server::new("");

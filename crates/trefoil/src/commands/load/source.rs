@@ -1,6 +1,7 @@
 //! Reads files into chunks of lines.
 
 use super::exported::ExportedLine;
+use super::service::with_service;
 use crate::commands::input::{StopFlag, StoppableInput};
 use crate::commands::push::with_filename;
 use crate::commands::upload::Chunk;
@@ -27,6 +28,8 @@ pub struct SourceSettings {
     pub labels: Labels,
     /// Whether the user specified `labels`. If not, exported lines keep only their own labels.
     pub has_labels: bool,
+    /// Whether the user's labels name the service. If not, the path of each file does.
+    pub has_service: bool,
     /// Encoding of the text; `None` to detect it.
     pub encoding: Option<Encoding>,
     /// How timestamps are interpreted.
@@ -131,7 +134,8 @@ impl FileSource {
         let name = text.name.clone();
         let mut reader = EntryReader::new(text, &self.settings.times, is_live, survey)?;
         let labels = with_filename(&self.settings.labels, &name);
-        let mut chunk = Chunk::new(labels.clone());
+        let stream = if self.settings.has_service { labels.clone() } else { with_service(&labels, &name) };
+        let mut chunk = Chunk::new(stream);
         let mut entry = Entry::default();
         let mut result = Ok(());
         let mut has_lines = false;
