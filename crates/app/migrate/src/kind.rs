@@ -16,6 +16,10 @@ pub enum FileKind {
     Collector(Collector),
     /// Per-tenant limits.
     Runtime,
+    /// Alerting and recording rules.
+    Rules,
+    /// A dashboard in one of Grafana's schemas.
+    Dashboard,
     /// Values for a Helm chart.
     Values(Chart),
     /// Values for a Helm chart that cannot be identified from the keys.
@@ -29,12 +33,14 @@ pub enum FileKind {
 /// Keys of a runtime file.
 const RUNTIME: [&str; 4] = ["overrides", "configs", "multi_kv_config", "ingester_limits"];
 
+/// Keys of which each identifies a dashboard: alone, in the envelope of Grafana's API, or as an object with metadata.
+const DASHBOARD: [&str; 5] = ["/panels", "/elements", "/dashboard/panels", "/spec/panels", "/spec/elements"];
+
 /// Kinds of files that are not configurations of Trefoil: the keys that together identify each kind, and its description.
 const OTHERS: &[(&[&str], &str)] = &[
     (&["/apiVersion", "/groups"], GRAFANA_ALERTING),
     (&["/apiVersion", "/contactPoints"], GRAFANA_ALERTING),
     (&["/apiVersion", "/policies"], GRAFANA_ALERTING),
-    (&["/groups"], "a file of rules; check it with `trefoil rules check`, and name it in rule_files"),
     (&["/basic_auth_users"], WEB_CONFIG),
     (&["/tls_server_config"], WEB_CONFIG),
     (&["/apiVersion", "/kind"], "an object of Kubernetes; check the configuration that stands in it"),
@@ -78,6 +84,10 @@ impl FileKind {
         let product = Product::of(file);
         if let Some(collector) = Collector::of(file) {
             Self::Collector(collector)
+        } else if has(&"/groups") && !has(&"/apiVersion") {
+            Self::Rules
+        } else if DASHBOARD.iter().any(has) {
+            Self::Dashboard
         } else if let Some((_, name)) = OTHERS.iter().find(|(keys, _)| keys.iter().all(has))
             // If the file also has a server section, these keys are misplaced, and the key review explains that.
             && (*name != WEB_CONFIG || !has_own_section(file))
@@ -127,6 +137,10 @@ impl fmt::Display for FileKind {
             Self::Collector(collector) => write!(f, "a configuration of {collector}"),
             Self::Runtime => {
                 f.write_str("a runtime file with limits of tenants; name it in runtime_config.file")
+            }
+            Self::Rules => f.write_str("a file of rules; name it in rule_files"),
+            Self::Dashboard => {
+                f.write_str("a dashboard; import it in the UI with Dashboards → Import from Grafana")
             }
             Self::Values(chart) => write!(f, "values for the Helm chart {chart}"),
             Self::UnknownValues => write!(

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 /// `trefoil check`
 #[derive(Clone, Debug, ClapArgs)]
 pub struct CheckOptions {
-    /// Configuration file, runtime file with overrides, or values for a Helm chart of Loki, Mimir or Tempo
+    /// Configuration file, runtime file with overrides, rule file, dashboard, or values for a Helm chart of Loki, Mimir or Tempo
     pub file: PathBuf,
     /// Print only the translation to Trefoil's Helm values or agent configuration: `trefoil check values.yaml --translate >
     /// trefoil.yaml`

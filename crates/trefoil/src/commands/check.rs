@@ -1,4 +1,5 @@
-//! `trefoil check`: shows how each key of a configuration file, or of a Helm chart's values, is handled.
+//! `trefoil check`: shows how each key of a configuration file, or of a Helm chart's values, is handled. It also checks
+//! rule files and dashboards.
 
 mod pipelines;
 mod report;
@@ -46,13 +47,20 @@ pub async fn run(options: &CheckOptions) -> Result<()> {
     let kind = product.map_or_else(|| FileKind::of(&file), FileKind::Server);
     let path = options.file.display();
     match kind {
-        FileKind::Server(_) | FileKind::Runtime if options.translate => {
+        FileKind::Server(_) | FileKind::Runtime | FileKind::Rules | FileKind::Dashboard
+            if options.translate =>
+        {
             bail!(
                 "--translate is for the values of a Helm chart, which --from can name; the server reads {path} as it is"
             )
         }
         FileKind::Server(product) => check_config(options, product, &file),
         FileKind::Runtime => check_runtime_file(options),
+        FileKind::Rules => {
+            println!("This is {kind}.\n");
+            super::rules::check(std::slice::from_ref(&options.file))
+        }
+        FileKind::Dashboard => check_dashboard(options),
         _ => bail!("{path} is {kind}"),
     }
 }
@@ -78,6 +86,16 @@ fn check_runtime_file(options: &CheckOptions) -> Result<()> {
     for warning in &warnings {
         println!("{} {warning}", Colors::stdout().warning("not used"));
     }
+    Ok(())
+}
+
+/// The keys of the file were read as YAML, which allows more than the JSON that an import needs.
+fn check_dashboard(options: &CheckOptions) -> Result<()> {
+    let text = base::text_file::read(&options.file)?;
+    serde_json::from_str::<serde::de::IgnoredAny>(&text)
+        .with_context(|| format!("the dashboard {} is not valid JSON", options.file.display()))?;
+    println!("This is {}.", FileKind::Dashboard);
+    println!("Its JSON is valid. The import lists the panels and settings that Trefoil does not support.");
     Ok(())
 }
 
@@ -217,7 +235,7 @@ fn check_config(options: &CheckOptions, suggested: Product, file: &Value) -> Res
         bail!("Trefoil's Alertmanager does not accept this file: {error}");
     }
     if let Some(reason) = product.refusal() {
-        println!("\n{reason}.");
+        println!("\nThe file is valid. {reason}.");
         return Ok(());
     }
     match loaded {

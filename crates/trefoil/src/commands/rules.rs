@@ -36,7 +36,8 @@ pub async fn run(command: RulesCommand) -> Result<()> {
     }
 }
 
-fn check(files: &[PathBuf]) -> Result<()> {
+/// Runs `trefoil rules check`.
+pub fn check(files: &[PathBuf]) -> Result<()> {
     let mut invalid = 0;
     for path in files {
         println!("Checking {}", path.display());

@@ -306,7 +306,11 @@ fn check_reads_the_receivers_of_an_alertmanager() {
     std::fs::write(&file, text).unwrap();
     let path = file.to_str().unwrap();
     let printed = run(&mut trefoil(&["check", path]));
-    assert!(printed.out.contains("Name this file in alertmanager.fallback_config_file"), "{}", printed.out);
+    assert!(
+        printed.out.contains("is valid. Name this file in alertmanager.fallback_config_file"),
+        "{}",
+        printed.out
+    );
     std::fs::write(&file, text.replace("receiver: a", "receiver: b")).unwrap();
     let refused = trefoil(&["check", path]).output().unwrap();
     assert_eq!(refused.status.code(), Some(1));
@@ -492,5 +496,24 @@ fn checks_name_the_filters_that_differ_from_loki() {
     for args in [&["rules", "check", "rules.yaml"][..], &["check", "trefoil.yaml"]] {
         let printed = run(trefoil(args).current_dir(dir.path())).out;
         assert!(printed.contains(r#"| msg=~"done.*" in the rule Done"#), "{printed}");
+    }
+}
+
+#[test]
+fn check_reads_rule_files_and_dashboards() {
+    let dir = tempfile::tempdir().unwrap();
+    let file = dir.path().join("file");
+    let cases = [
+        ("groups: [{name: g, rules: [{alert: Down, expr: up == 0}]}]", true, "1 rules found"),
+        ("groups: [{name: g, rules: [{alert: Down, expr: up ==}]}]", false, "1 of 1 files are invalid"),
+        (r#"{"title": "Shop", "panels": []}"#, true, "This is a dashboard"),
+        (r#"{"title": "Shop", "panels": [],}"#, false, "is not valid JSON"),
+    ];
+    for (text, is_valid, expected) in cases {
+        std::fs::write(&file, text).unwrap();
+        let done = trefoil(&["check"]).arg(&file).output().unwrap();
+        let printed = String::from_utf8([done.stdout, done.stderr].concat()).unwrap();
+        assert_eq!(done.status.success(), is_valid, "{printed}");
+        assert!(printed.contains(expected), "{printed}");
     }
 }
