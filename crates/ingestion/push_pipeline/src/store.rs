@@ -11,7 +11,7 @@ use push_admission::spans::AdmittedSpans;
 use std::sync::Arc;
 use wire::port::{BodyFormat, PushError, PushOutcome};
 
-/// Decodes and admits `body`, and appends its rows to the store of `signal`. `policy` is the ingestion policy that the sender names.
+/// Decodes and admits `body`, and appends its rows to the store of `signal`.
 ///
 /// # Errors
 /// Nothing was stored: the body is invalid, a rate limit is exceeded, or the store failed.
@@ -21,12 +21,10 @@ pub fn store<'a>(
     tenant: &'a Tenant,
     format: BodyFormat,
     body: PushBody,
-    is_backfill: bool,
-    policy: Option<&'a str>,
 ) -> BoxFuture<'a, Result<PushOutcome, PushError>> {
     Box::pin(async move {
-        let push = Push::new(context, signal, tenant, format, policy).await?;
-        let push = Push { input_bytes: body.bytes.len(), body: body.bytes, is_backfill, ..push };
+        let push = Push::new(context, signal, tenant, format, None).await?;
+        let push = Push { input_bytes: body.bytes.len(), body: body.bytes, ..push };
         store_push(context, signal, push, body.lease).await
     })
 }

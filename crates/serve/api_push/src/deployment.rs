@@ -54,7 +54,7 @@ pub async fn report(State(context): State<Context>, tenants: Tenants, body: Byte
     let tenant = tenants.single()?;
     let outcome = async {
         let body = push_pipeline::body::complete(context.pushes(), push.to_string().into())?;
-        push_pipeline::store(context.pushes(), Signal::Line, tenant, format, body, false, None).await
+        push_pipeline::store(context.pushes(), Signal::Line, tenant, format, body).await
     };
     match outcome.await.map_or_else(Some, |outcome| outcome.error) {
         None => Ok(StatusCode::NO_CONTENT.into_response()),

@@ -61,8 +61,7 @@ async fn store_packet(context: Context, packet: Bytes, sender: SocketAddr) {
     let outcome = async {
         let tenant = Tenant::single();
         let body = push_pipeline::body::complete(context.pushes(), packet)?;
-        push_pipeline::store(context.pushes(), Signal::Span, &tenant, BodyFormat::PACKET, body, false, None)
-            .await
+        push_pipeline::store(context.pushes(), Signal::Span, &tenant, BodyFormat::PACKET, body).await
     };
     let error = outcome.await.map_or_else(Some, |outcome| outcome.error.filter(|_| outcome.stored == 0));
     let name = if error.is_none() { "stored" } else { "refused" };
