@@ -3,7 +3,7 @@
 use crate::encoding::Encoding;
 use crate::lines::{LINE_BYTES_MAX, LineReader};
 use crate::open::{LogText, open};
-use crate::records::Records;
+use crate::records::{Record, Records};
 use crate::spacing::FileSpacer;
 use crate::time::{Assumption, LineTimes, Survey, TimeSettings};
 use base::{Error, Result};
@@ -54,7 +54,7 @@ fn survey(lines: LineReader<'_>) -> Survey {
     let sample = records.sample(false).unwrap_or_default();
     let (finder, _) = LineTimes::learn_places(sample.iter().map(Vec::as_slice));
     while let Ok(Some(record)) = records.next() {
-        if let Some(time) = finder.find(record) {
+        if let Some(time) = finder.find(record.time_text) {
             survey.add(&time);
         }
     }
@@ -146,8 +146,8 @@ impl<'a> EntryReader<'a> {
     /// end of the input or on an error.
     fn read_line(&mut self, current: Option<(&mut Entry, &mut Part)>) -> bool {
         let is_table = self.records.is_table();
-        let line = match self.records.next() {
-            Ok(Some(line)) => line,
+        let Record { text: line, time_text } = match self.records.next() {
+            Ok(Some(record)) => record,
             Ok(None) => return false,
             Err(error) => {
                 self.error = Some(error);
@@ -155,8 +155,8 @@ impl<'a> EntryReader<'a> {
             }
         };
         // A line in a second format has its time where that format puts it.
-        let time =
-            self.times.time_of(line).or_else(|| self.times.time_in_format(line)).map(|(_, ts_ns)| ts_ns);
+        let time = self.times.time_of(time_text).or_else(|| self.times.time_in_format(time_text));
+        let time = time.map(|(_, ts_ns)| ts_ns);
         if let Some((entry, part)) = current
             && entry.text.len() + line.len() < LINE_BYTES_MAX
             && (line.is_empty()

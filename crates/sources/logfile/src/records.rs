@@ -5,21 +5,37 @@
 
 use crate::encoding::Encoding;
 use crate::events::{Detection, EventSplitter, detect};
-use crate::lines::{LINE_BYTES_MAX, LineReader};
-use crate::table::Row;
+use crate::lines::LineReader;
+use crate::table::{Layout, Table};
 use base::Result;
 
 /// Number of bytes at the start of a text that are sampled to learn the position and format of its timestamps.
 const SAMPLE_BYTES: usize = 128 << 10;
 
+/// A line, a row or an event.
+pub struct Record<'r> {
+    pub text: &'r [u8],
+    /// The text in which the time is searched. It differs from `text` only for some rows.
+    pub time_text: &'r [u8],
+}
+
+impl<'r> Record<'r> {
+    fn new(text: &'r [u8]) -> Self {
+        Self { text, time_text: text }
+    }
+}
+
+enum Input<'a> {
+    Lines(LineReader<'a>),
+    Table(Box<Table<'a>>),
+}
+
 /// Reads the records of a text.
 pub struct Records<'a> {
-    lines: LineReader<'a>,
+    input: Input<'a>,
     /// Extracts events from JSON that is not one object per line.
     splitter: Option<EventSplitter>,
-    /// The parser state at the start of a row, if the text is a table.
-    table: Option<Row>,
-    /// The last event or row.
+    /// The last event.
     event: Vec<u8>,
 }
 
@@ -43,30 +59,27 @@ impl<'a> Records<'a> {
             }
         };
         let start = lines.peek(SAMPLE_BYTES, is_live)?;
-        // Lines of JSON have commas and quotes, too.
-        let table = Row::detect(lines_of(start)).filter(|_| !start.starts_with(b"{"));
-        Ok(Self { lines, splitter, table, event: Vec::new() })
+        // JSON has commas and quotes, too.
+        let is_json = splitter.is_some() || start.starts_with(b"{");
+        let layout = if is_json { None } else { Layout::detect(start) };
+        let input = match layout {
+            Some(layout) => Input::Table(Box::new(Table::new(lines, layout))),
+            None => Input::Lines(lines),
+        };
+        Ok(Self { input, splitter, event: Vec::new() })
     }
 
-    /// The first records, without consuming them.
+    /// The [`Record::time_text`] of the first records, without consuming them.
     ///
     /// # Errors
     /// Errors of the input, unless there is text before them.
     pub fn sample(&mut self, is_live: bool) -> Result<Vec<Vec<u8>>> {
-        let start = self.lines.peek(SAMPLE_BYTES, is_live)?;
-        let lines = lines_of(start);
+        let lines = match &mut self.input {
+            Input::Lines(lines) => lines_of(lines.peek(SAMPLE_BYTES, is_live)?),
+            Input::Table(table) => return Ok(table.sample()),
+        };
         let Some(mut splitter) = self.splitter.clone() else {
-            // `open` is the parser state of a table row that continues on the next line.
-            let mut records = Vec::<Vec<u8>>::new();
-            let mut open = None;
-            for line in lines.filter(|line| !line.is_empty()) {
-                match records.last_mut().filter(|_| open.is_some()) {
-                    Some(row) => row.extend(b"\n".iter().chain(line)),
-                    None => records.push(line.to_vec()),
-                }
-                open = open.or(self.table).and_then(|mut row| (!row.ends_with(line)).then_some(row));
-            }
-            return Ok(records);
+            return Ok(lines.filter(|line| !line.is_empty()).map(<[u8]>::to_vec).collect());
         };
         lines.for_each(|line| splitter.push(line));
         splitter.finish();
@@ -77,17 +90,20 @@ impl<'a> Records<'a> {
     ///
     /// # Errors
     /// Errors of the input, after the records before them.
-    pub fn next(&mut self) -> Result<Option<&[u8]>> {
-        if let (None, Some(row)) = (&self.splitter, self.table) {
-            return self.next_row(row);
-        }
-        let Some(splitter) = &mut self.splitter else { return self.lines.next_line() };
+    pub fn next(&mut self) -> Result<Option<Record<'_>>> {
+        let lines = match &mut self.input {
+            Input::Lines(lines) => lines,
+            Input::Table(table) => {
+                return Ok(table.next()?.map(|row| Record { text: &row.text, time_text: &row.time_text }));
+            }
+        };
+        let Some(splitter) = &mut self.splitter else { return Ok(lines.next_line()?.map(Record::new)) };
         loop {
             if let Some(event) = splitter.next_event() {
                 self.event = event;
-                return Ok(Some(&self.event));
+                return Ok(Some(Record::new(&self.event)));
             }
-            match self.lines.next_line()? {
+            match lines.next_line()? {
                 Some(line) => splitter.push(line),
                 None => {
                     splitter.finish();
@@ -99,37 +115,30 @@ impl<'a> Records<'a> {
         }
     }
 
-    fn next_row(&mut self, mut row: Row) -> Result<Option<&[u8]>> {
-        self.event.clear();
-        while let Some(line) = self.lines.next_line()? {
-            self.event.extend_from_slice(line);
-            // A row that is too long is split. A read error is left for the next call.
-            let fits = |length: usize| self.event.len() + length < LINE_BYTES_MAX;
-            if row.ends_with(line) || !self.lines.next_length().is_some_and(fits) {
-                return Ok(Some(&self.event));
-            }
-            self.event.push(b'\n');
+    fn lines(&self) -> &LineReader<'a> {
+        match &self.input {
+            Input::Lines(lines) => lines,
+            Input::Table(table) => table.lines(),
         }
-        Ok(Some(&self.event[..]).filter(|row| !row.is_empty()))
     }
 
     /// Whether the records are table rows, which are never joined into multi-line entries.
     pub fn is_table(&self) -> bool {
-        self.splitter.is_none() && self.table.is_some()
+        matches!(self.input, Input::Table(_))
     }
 
     /// Whether the next record can be returned without waiting for input.
     pub fn has_next(&self) -> bool {
-        self.lines.has_line() || self.splitter.as_ref().is_some_and(EventSplitter::has_event)
+        self.lines().has_line() || self.splitter.as_ref().is_some_and(EventSplitter::has_event)
     }
 
     /// The legacy encoding that the text is in.
     pub fn legacy_encoding(&self) -> Option<Encoding> {
-        self.lines.legacy_encoding()
+        self.lines().legacy_encoding()
     }
 }
 
-fn lines_of(text: &[u8]) -> impl Iterator<Item = &[u8]> + Clone {
+fn lines_of(text: &[u8]) -> impl Iterator<Item = &[u8]> {
     text.split(|byte| *byte == b'\n').map(|line| line.strip_suffix(b"\r").unwrap_or(line))
 }
 

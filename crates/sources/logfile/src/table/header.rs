@@ -1,7 +1,8 @@
 //! The header of a table, which makes a JSON object of each row.
 
 use super::rows::Row;
-use crate::time::{DateLayout, own_time_of, parse};
+use crate::time::{DateLayout, parse};
+use logline::time::own::own_time_of;
 use serde_json::Value;
 
 /// A longer cell is no name of a column.
