@@ -2,6 +2,7 @@
 
 use base::{Error, Result};
 use memchr::memmem::Finder;
+use model::log_fields::{ID_LABELS, SPAN_ID, TRACE_ID};
 use model::span::TraceId;
 use model::{LineFilter, Needle, RecordFilter};
 use std::collections::BTreeSet;
@@ -14,10 +15,10 @@ pub const ANY_LABEL: &str = "trace";
 pub const OTLP_LABEL: &str = "trace_id";
 
 /// Labels that hold trace ids. If a line has several, the first in this list wins.
-pub const LABELS: [&str; 6] = [OTLP_LABEL, "traceid", "traceID", "traceId", "TraceId", ANY_LABEL];
+pub const LABELS: [&str; 6] = TRACE_ID.name_array(ID_LABELS);
 
 /// Labels that hold span ids.
-const SPAN_LABELS: [&str; 5] = ["span_id", "spanid", "spanID", "spanId", "SpanId"];
+const SPAN_LABELS: [&str; 5] = SPAN_ID.name_array(ID_LABELS);
 
 /// Substring that [`find`] searches for to locate `trace` or `Trace`.
 pub const NAME_PART: &[u8] = b"race";
