@@ -11,6 +11,7 @@ pub mod index_volume;
 pub mod labels;
 pub mod legacy;
 pub mod line_context;
+mod missing_parser;
 mod pagination;
 pub mod patterns;
 pub mod query;

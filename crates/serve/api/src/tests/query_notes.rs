@@ -80,6 +80,23 @@ async fn searches_and_joins_state_their_limits_without_a_warning() {
 }
 
 #[tokio::test]
+async fn an_empty_result_names_the_parser_that_a_filter_lacks() {
+    let router = router().await;
+    for (path, query, has_note) in [
+        (LOGS, r#"{a="b"} | size > 5"#, true),
+        (LOGS, r#"{a="b"} | size > 5 | stats count() by (a)"#, true),
+        ("/loki/api/v1/query?query", r#"rate({a="b"} | size="1000001" [1m])"#, true),
+        (LOGS, r#"{a="b"} | weight > 5"#, false),
+        (LOGS, r#"{a="b"} | a="c""#, false),
+        (LOGS, r#"{a="b"} | parse | size < 5"#, false),
+    ] {
+        let (body, _) = get(&router, path, query).await;
+        let note = "size is a field in the text of these lines; put `| parse` before its filter";
+        assert_eq!(body["infos"], json!(has_note.then_some([note])), "{query}");
+    }
+}
+
+#[tokio::test]
 async fn a_delete_request_with_a_rounded_size_is_rejected() {
     for path in ["/loki/api/v1/delete?query", "/trefoil/api/v1/deletes?logs"] {
         let request = Request::post(url(path, r#"{a="b"} | size > 1MiB"#)).body(Body::empty()).unwrap();

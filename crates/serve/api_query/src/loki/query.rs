@@ -2,7 +2,7 @@
 
 use crate::QueryRequest;
 use crate::loki::query_log::{LoggedQuery, QueryLogRecord, response_stats};
-use crate::loki::{escaped_names, pagination, sort_keys};
+use crate::loki::{escaped_names, missing_parser, pagination, sort_keys};
 use crate::trefoil::detail;
 use api_common::error::HttpResult;
 use api_common::response::json_response;
@@ -18,12 +18,20 @@ pub async fn range(request: QueryRequest) -> HttpResult {
     let range = TimeRange::new(query.start_ns, query.end_ns);
     let mut outcome = run_range(&request, query).await?;
     outcome.warnings.extend(detail::ask_for_query(&request, &text, range).await);
+    if is_empty(&outcome.answer) {
+        missing_parser::explain(&request, range).await;
+    }
     response(&request, outcome, categorize).await
 }
 
 /// Runs a query at one point in time.
 pub async fn instant(request: QueryRequest) -> HttpResult {
-    let outcome = run_instant(&request, instant_query(&request)?).await?;
+    let query = instant_query(&request)?;
+    let range = TimeRange::new(query.time_ns, query.time_ns);
+    let outcome = run_instant(&request, query).await?;
+    if is_empty(&outcome.answer) {
+        missing_parser::explain(&request, range).await;
+    }
     let categorize = request.has_categorized_labels();
     response(&request, outcome, categorize).await
 }
@@ -139,19 +147,22 @@ pub(crate) fn engine(request: &QueryRequest) -> LogEngine {
         .with_excess_series(request.excess_series())
 }
 
+fn is_empty(answer: &QueryResult) -> bool {
+    match answer {
+        QueryResult::Streams(streams) => streams.is_empty(),
+        QueryResult::Matrix(series) => series.is_empty(),
+        QueryResult::Vector(points) => points.is_empty(),
+        QueryResult::Scalar { .. } => false,
+    }
+}
+
 /// Response with the result of a query and its statistics.
 pub(crate) async fn response(
     request: &QueryRequest,
     mut outcome: QueryOutcome,
     categorize: bool,
 ) -> HttpResult {
-    let is_empty = match &outcome.answer {
-        QueryResult::Streams(streams) => streams.is_empty(),
-        QueryResult::Matrix(series) => series.is_empty(),
-        QueryResult::Vector(points) => points.is_empty(),
-        QueryResult::Scalar { .. } => false,
-    };
-    if is_empty {
+    if is_empty(&outcome.answer) {
         outcome.warnings.extend(escaped_names::warnings(request.params.get("query")));
     }
     if let QueryResult::Streams(streams) = &outcome.answer {
