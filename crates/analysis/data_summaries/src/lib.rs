@@ -1,9 +1,7 @@
-//! Summaries of stored data that take several queries: field statistics, deployments and the service map. The field statistics also use the
-//! fields of common log formats.
+//! Summaries of stored data that take several queries: field statistics, deployments and the service map.
 
 pub mod deployments;
 pub mod fields;
-pub mod formats;
 mod name_pattern;
 mod notes;
 mod querier;

@@ -1,5 +1,5 @@
 //! Detection of the fields in lines: structured metadata, labels that the query's pipeline parsed, and fields
-//! that `json` or `logfmt` would parse. Each comes with a guess of its type and the number of its values.
+//! that a parser would find. Each comes with a guess of its type and the number of its values.
 
 use super::reserved_labels::{ERROR_DETAILS_LABEL, ERROR_LABEL};
 use super::run::pipeline::{Pipeline, PipelineOutput, Scratch, StreamPipeline, json_path_of_label};
@@ -66,24 +66,35 @@ pub enum Parser {
     Json,
     /// `| logfmt`
     Logfmt,
+    /// `| parse`
+    Parse,
 }
 
 impl Parser {
+    /// The parsers that clients of Loki know, in the order in which they are tried.
+    pub const OF_LOKI: &[Self] = &[Self::Json, Self::Logfmt];
+
     /// Name of the stage.
     pub fn text(self) -> &'static str {
         match self {
             Self::Json => "json",
             Self::Logfmt => "logfmt",
+            Self::Parse => "parse",
         }
     }
 
-    /// Value of [`ERROR_LABEL`] on lines that the parser cannot read. Only this value distinguishes a parser error from a log field named
-    /// `__error__`.
-    fn error(self) -> &'static str {
+    fn stage(self) -> Stage {
         match self {
-            Self::Json => "JSONParserErr",
-            Self::Logfmt => "LogfmtParserErr",
+            Self::Json => Stage::Json(Vec::new()),
+            Self::Logfmt => Stage::Logfmt { strict: false, keep_empty: false, extractions: Vec::new() },
+            Self::Parse => Stage::Parse,
         }
+    }
+
+    /// Whether `labels` say that the parser could not read a line. Only the value of [`ERROR_LABEL`] distinguishes a parser error from a
+    /// log field named `__error__`. Only `json` can fail.
+    fn has_failed(self, labels: LabelsRef<'_>) -> bool {
+        self == Self::Json && labels.get(ERROR_LABEL) == Some("JSONParserErr")
     }
 }
 
@@ -106,10 +117,15 @@ pub struct Field {
 ///
 /// # Errors
 /// Errors of [`for_each_field`]; [`base::ErrorKind::Limit`] if the distinct values exceed `budget`.
-pub fn fields(streams: &[ResultStream], limit: usize, budget: &ByteBudget) -> Result<Vec<Field>> {
+pub fn fields(
+    streams: &[ResultStream],
+    parsers: &[Parser],
+    limit: usize,
+    budget: &ByteBudget,
+) -> Result<Vec<Field>> {
     let mut fields = IndexMap::<String, FieldStats>::new();
     let mut lease = budget.lease(0)?;
-    for_each_field(streams, |(name, value), parser, line| {
+    for_each_field(streams, parsers, |(name, value), parser, line| {
         let is_full = fields.len() >= limit;
         let stats = match fields.get_mut(name) {
             Some(stats) => stats,
@@ -129,13 +145,14 @@ pub fn fields(streams: &[ResultStream], limit: usize, budget: &ByteBudget) -> Re
 /// Errors of [`fields`].
 pub fn field_values(
     streams: &[ResultStream],
+    parsers: &[Parser],
     name: &str,
     limit: usize,
     budget: &ByteBudget,
 ) -> Result<Vec<String>> {
     let mut values = BTreeSet::new();
     let mut lease = budget.lease(0)?;
-    for_each_field(streams, |(label, value), _, _| {
+    for_each_field(streams, parsers, |(label, value), _, _| {
         if label == name && values.len() < limit && !values.contains(value) {
             lease.grow(TEXT_BYTES + value.len() as u64)?;
             values.insert(value.to_owned());
@@ -175,7 +192,7 @@ impl FieldStats {
         if !self.parsers.contains(&parser) {
             self.parsers.push(parser);
         }
-        if parser == Parser::Json && self.json_path.is_empty() {
+        if parser != Parser::Logfmt && self.json_path.is_empty() {
             self.json_path = std::str::from_utf8(line)
                 .ok()
                 .and_then(|text| json_path_of_label(text, name))
@@ -195,18 +212,21 @@ impl FieldStats {
 }
 
 /// Calls `each` for every field of every line, with its name and value, its parser, and the text of the line. The lines must
-/// have their labels by category. Structured metadata has no parser.
+/// have their labels by category. A line has the first of `parsers` that reads it. Structured metadata has no parser.
 ///
 /// # Errors
 /// The first error of `each`; [`base::ErrorKind::Bug`] if the parsers do not compile.
 pub fn for_each_field(
     streams: &[ResultStream],
+    parsers: &[Parser],
     mut each: impl FnMut((&str, &str), Option<Parser>, &[u8]) -> Result<()>,
 ) -> Result<()> {
-    let parsers = Parsers::new()?;
+    let compile = |parser: &Parser| Pipeline::compile(&[parser.stage()], PipelineOutput::Lines);
+    let pipelines = parsers.iter().map(compile).collect::<Result<Vec<_>>>()?;
     let mut scratch = Scratch::default();
     for stream in streams {
-        let stream_parsers = parsers.for_stream(stream);
+        let pipelines = pipelines.iter().map(|pipeline| pipeline.for_stream(&stream.labels)).collect();
+        let stream_parsers = StreamParsers { parsers, pipelines };
         for line in &stream.lines {
             for pair in line.metadata.iter() {
                 each(pair, None, &line.text)?;
@@ -217,36 +237,14 @@ pub fn for_each_field(
     Ok(())
 }
 
-/// Pipelines that are tried on each line.
-struct Parsers {
-    json: Pipeline,
-    logfmt: Pipeline,
+/// The parsers that are tried on each line of a stream.
+struct StreamParsers<'p> {
+    parsers: &'p [Parser],
+    /// The pipeline of each parser.
+    pipelines: Vec<StreamPipeline>,
 }
 
-/// Pipelines bound to a stream.
-struct StreamParsers {
-    json: StreamPipeline,
-    logfmt: StreamPipeline,
-}
-
-impl Parsers {
-    fn new() -> Result<Self> {
-        let logfmt = Stage::Logfmt { strict: false, keep_empty: false, extractions: Vec::new() };
-        Ok(Self {
-            json: Pipeline::compile(&[Stage::Json(Vec::new())], PipelineOutput::Lines)?,
-            logfmt: Pipeline::compile(&[logfmt], PipelineOutput::Lines)?,
-        })
-    }
-
-    fn for_stream(&self, stream: &ResultStream) -> StreamParsers {
-        StreamParsers {
-            json: self.json.for_stream(&stream.labels),
-            logfmt: self.logfmt.for_stream(&stream.labels),
-        }
-    }
-}
-
-impl StreamParsers {
+impl StreamParsers<'_> {
     /// Calls `each` for the parsed fields of a line. Labels that only the query's own pipeline parsed are
     /// attributed to the parser that reads the line.
     fn for_each_field(
@@ -258,10 +256,10 @@ impl StreamParsers {
         let is_field = |name: &str| name != ERROR_LABEL && name != ERROR_DETAILS_LABEL;
         let row = RowRef { ts_ns: line.ts_ns, body: &line.text, metadata: LabelsRef::EMPTY };
         let mut parsed_by = None;
-        for (parser, pipeline) in [(Parser::Json, &self.json), (Parser::Logfmt, &self.logfmt)] {
+        for (parser, pipeline) in self.parsers.iter().copied().zip(&self.pipelines) {
             let Some(mut processed) = pipeline.line(scratch, row) else { continue };
             let labels = processed.parsed_labels();
-            if labels.get(ERROR_LABEL) == Some(parser.error()) {
+            if parser.has_failed(labels) {
                 continue;
             }
             for pair in labels.iter().filter(|(name, _)| is_field(name)) {

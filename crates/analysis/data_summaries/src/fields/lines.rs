@@ -1,9 +1,9 @@
-//! Fields of log lines: labels, metadata, and what `json`, `logfmt` or a common format would find in the text.
+//! Fields of log lines: labels, metadata, and what `| parse` would find in the text.
 
 use super::counts::{FieldCounts, Origin};
 use super::sample::{Sample, count_in_time};
 use super::{ROWS_MAX, Selection};
-use crate::{Querier, formats};
+use crate::Querier;
 use base::unit::MS_NS;
 use base::{Error, Result};
 use logql::detect;
@@ -39,12 +39,12 @@ pub async fn count(
     for part in parts {
         let query = querier.log_query(part.range, part.limit)?;
         let query = RangeQuery { query: selection.query.clone(), categorize: true, cursor: None, ..query };
-        let QueryResult::Streams(mut streams) = querier.run_log_query(query).await? else {
+        let QueryResult::Streams(streams) = querier.run_log_query(query).await? else {
             return Err(Error::invalid(NOT_LINES));
         };
         let mut part_counts = std::mem::take(counts);
         let count = querier.pool().run(move || {
-            add_lines(&mut streams, side, &mut part_counts)?;
+            add_lines(&streams, side, &mut part_counts)?;
             Ok::<_, Error>(part_counts)
         });
         *counts = count.await??;
@@ -74,20 +74,17 @@ async fn matches_over_time(querier: &dyn Querier, lines: &LogExpr, sample: &Samp
     }
 }
 
-fn add_lines(streams: &mut [ResultStream], side: usize, counts: &mut FieldCounts) -> Result<()> {
-    for stream in streams.iter_mut() {
-        for line in &mut stream.lines {
+fn add_lines(streams: &[ResultStream], side: usize, counts: &mut FieldCounts) -> Result<()> {
+    for stream in streams {
+        for line in &stream.lines {
             counts.add_row(side);
             stream.labels.iter().for_each(|(name, value)| counts.add(side, Origin::Label, name, value, None));
             for (name, value) in line.metadata.iter() {
                 counts.add(side, Origin::Metadata, name, value, None);
             }
-            for field in formats::take_fields(&stream.labels, line) {
-                counts.add(side, Origin::Line, field.name, &field.value, Some(field.stage));
-            }
         }
     }
-    detect::for_each_field(streams, |(name, value), parser, _| {
+    detect::for_each_field(streams, &[detect::Parser::Parse], |(name, value), parser, _| {
         if let Some(parser) = parser {
             counts.add(side, Origin::Line, name, value, Some(parser.text()));
         }

@@ -20,7 +20,7 @@ fn memory() -> ByteBudget {
 }
 
 fn detected_fields(streams: &[ResultStream]) -> Vec<String> {
-    let fields = fields(streams, 1000, &memory()).unwrap();
+    let fields = fields(streams, Parser::OF_LOKI, 1000, &memory()).unwrap();
     let mut lines: Vec<_> = fields
         .iter()
         .map(|f| {
@@ -73,10 +73,22 @@ fn json_fields_have_a_path_and_logfmt_comes_second() {
             r#"user_n_ame string 2 [Json] ["user", "n ame"]"#,
         ]
     );
-    assert_eq!(field_values(&streams, "user_id", 10, &memory()).unwrap(), ["7", "8"]);
-    assert_eq!(field_values(&streams, "user_id", 1, &memory()).unwrap().len(), 1);
-    assert_eq!(field_values(&streams, "app", 10, &memory()).unwrap(), Vec::<String>::new());
-    assert_eq!(fields(&streams, 2, &memory()).unwrap().len(), 2);
+    assert_eq!(field_values(&streams, Parser::OF_LOKI, "user_id", 10, &memory()).unwrap(), ["7", "8"]);
+    assert_eq!(field_values(&streams, Parser::OF_LOKI, "user_id", 1, &memory()).unwrap().len(), 1);
+    assert_eq!(field_values(&streams, Parser::OF_LOKI, "app", 10, &memory()).unwrap(), Vec::<String>::new());
+    assert_eq!(fields(&streams, Parser::OF_LOKI, 2, &memory()).unwrap().len(), 2);
+}
+
+#[test]
+fn parse_finds_the_fields_of_every_format() {
+    let access = r#"192.0.2.1 - - [04/Jan/2027:09:01:45 +0000] "GET /items/7?page=2 HTTP/1.1" 502 5"#;
+    let streams = [stream(&[], &[access, r#"{"status":200}"#, "status=404"])];
+    let found = fields(&streams, &[Parser::Parse], 100, &memory()).unwrap();
+    let labels = Vec::from_iter(found.iter().map(|field| field.label.as_str()));
+    assert_eq!(labels, ["trace", "bytes", "client", "method", "path", "route", "status"]);
+    assert!(found[1..].iter().all(|field| field.parsers == [Parser::Parse]));
+    let statuses = field_values(&streams, &[Parser::Parse], "status", 10, &memory()).unwrap();
+    assert_eq!(statuses, ["200", "404", "502"]);
 }
 
 #[test]
@@ -93,9 +105,15 @@ fn uuids_are_recognised() {
 fn thousands_of_values_are_counted_exactly() {
     let lines = Vec::from_iter((0..4000).map(|at| format!("n={}", at % 3000)));
     let lines = Vec::from_iter(lines.iter().map(String::as_str));
-    assert_eq!(fields(&[stream(&[], &lines)], 10, &memory()).unwrap().pop().unwrap().cardinality, 3000);
+    assert_eq!(
+        fields(&[stream(&[], &lines)], Parser::OF_LOKI, 10, &memory()).unwrap().pop().unwrap().cardinality,
+        3000
+    );
     let streams = [stream(&[], &lines)];
     let small = ByteBudget::new("query", 20_000);
-    assert_eq!(fields(&streams, 10, &small).unwrap_err().kind(), base::ErrorKind::Limit);
-    assert_eq!(field_values(&streams, "n", 3000, &small).unwrap_err().kind(), base::ErrorKind::Limit);
+    assert_eq!(fields(&streams, Parser::OF_LOKI, 10, &small).unwrap_err().kind(), base::ErrorKind::Limit);
+    assert_eq!(
+        field_values(&streams, Parser::OF_LOKI, "n", 3000, &small).unwrap_err().kind(),
+        base::ErrorKind::Limit
+    );
 }

@@ -7,9 +7,8 @@ use crate::{QueryRequest, limits, reader};
 use api_common::error::{HttpError, HttpResult};
 use axum::extract::Path;
 use base::Lease;
-use data_summaries::formats;
-use model::{LabelsBuilder, QueryResult, ResultStream, Signal};
-use query::logql::detect;
+use model::{QueryResult, ResultStream, Signal};
+use query::logql::detect::{self, Parser};
 use query::logql::parse::ast::Expr;
 use std::collections::{BTreeMap, BTreeSet};
 use wire::response::detected as encode;
@@ -51,37 +50,25 @@ pub async fn labels(request: QueryRequest) -> HttpResult {
 
 /// Returns the fields in the newest lines of a query.
 pub async fn fields(request: QueryRequest) -> HttpResult {
-    let (mut lines, limit) = newest_lines(&request).await?;
+    let (lines, limit) = newest_lines(&request).await?;
     let memory = request.resources.memory.clone();
-    let find = move || {
-        let stages = lines.read_formats()?;
-        Ok::<_, base::Error>((detect::fields(&lines.streams, limit, &memory)?, stages))
-    };
-    let (fields, mut stages) = request.resources.pool.run(find).await??;
-    let fields = fields.into_iter().map(|field| {
-        let of_formats = stages.remove(field.label.as_str()).unwrap_or_default();
-        encode::DetectedField {
-            label: field.label,
-            kind: field.field_type.text(),
-            cardinality: field.cardinality,
-            parsers: of_formats
-                .into_iter()
-                .chain(field.parsers.into_iter().map(detect::Parser::text))
-                .collect(),
-            json_path: field.json_path,
-        }
+    let find = move || detect::fields(&lines.streams, lines.parsers, limit, &memory);
+    let fields = request.resources.pool.run(find).await??;
+    let fields = fields.into_iter().map(|field| encode::DetectedField {
+        label: field.label,
+        kind: field.field_type.text(),
+        cardinality: field.cardinality,
+        parsers: field.parsers.into_iter().map(Parser::text).collect(),
+        json_path: field.json_path,
     });
     request.json_with_warnings(encode::detected_fields(&fields.collect::<Vec<_>>(), limit as u64))
 }
 
 /// Returns the values of one field in the newest lines of a query.
 pub async fn values(Path(name): Path<String>, request: QueryRequest) -> HttpResult {
-    let (mut lines, limit) = newest_lines(&request).await?;
+    let (lines, limit) = newest_lines(&request).await?;
     let memory = request.resources.memory.clone();
-    let values = move || {
-        lines.read_formats()?;
-        detect::field_values(&lines.streams, &name, limit, &memory)
-    };
+    let values = move || detect::field_values(&lines.streams, lines.parsers, &name, limit, &memory);
     let values = request.resources.pool.run(values).await??;
     request.json_with_warnings(encode::detected_field_values(&values, limit as u64))
 }
@@ -89,51 +76,21 @@ pub async fn values(Path(name): Path<String>, request: QueryRequest) -> HttpResu
 /// Lines to search, with the lease on their memory.
 struct NewestLines {
     streams: Vec<ResultStream>,
-    wants_formats: bool,
-    memory: Lease,
+    parsers: &'static [Parser],
+    _memory: Lease,
 }
 
-impl NewestLines {
-    /// Extracts the fields of common log formats and adds them to each line's metadata, so that field
-    /// detection finds them without a parser. Returns, for each of these fields, the pipeline stages that
-    /// extract it.
-    fn read_formats(&mut self) -> base::Result<BTreeMap<&'static str, Vec<&'static str>>> {
-        let mut stages: BTreeMap<_, Vec<_>> = BTreeMap::new();
-        if !self.wants_formats {
-            return Ok(stages);
-        }
-        for stream in &mut self.streams {
-            for line in &mut stream.lines {
-                let fields = formats::take_fields(&stream.labels, line);
-                if fields.is_empty() {
-                    continue;
-                }
-                let mut metadata = LabelsBuilder::from(line.metadata.as_ref());
-                for field in fields {
-                    metadata.set(field.name, &field.value);
-                    let known = stages.entry(field.name).or_default();
-                    if !known.contains(&field.stage) {
-                        known.push(field.stage);
-                    }
-                }
-                line.metadata = metadata.build();
-                self.memory.grow(line.metadata.bytes().len() as u64)?;
-            }
-        }
-        Ok(stages)
-    }
-}
-
-/// Whether the client gets the fields of common log formats. By default only Grafana does, except for Logs
+/// The parsers whose fields the client gets. By default only Grafana gets those of `| parse`, except for Logs
 /// Drilldown. Loki clients expect only `json` and `logfmt` as parsers. Logs Drilldown cannot put other
 /// parsers into its queries, so its filters on such a field would find nothing.
-fn wants_formats(request: &QueryRequest) -> HttpResult<bool> {
-    match request.params.get("formats") {
-        "" => Ok(reader::is_grafana(&request.headers) && !request.is_logs_drilldown()),
-        "true" => Ok(true),
-        "false" => Ok(false),
-        other => Err(HttpError::bad_request(format!("formats is {other:?}, must be true or false"))),
-    }
+fn parsers(request: &QueryRequest) -> HttpResult<&'static [Parser]> {
+    let wants_formats = match request.params.get("formats") {
+        "" => reader::is_grafana(&request.headers) && !request.is_logs_drilldown(),
+        "true" => true,
+        "false" => false,
+        other => return Err(HttpError::bad_request(format!("formats is {other:?}, must be true or false"))),
+    };
+    Ok(if wants_formats { &[Parser::Parse] } else { Parser::OF_LOKI })
 }
 
 /// Fetches the lines to search, with categorized labels. Also returns the maximum number of fields or values for the response.
@@ -149,12 +106,12 @@ async fn newest_lines(request: &QueryRequest) -> HttpResult<(NewestLines, usize)
     if !matches!(query::logql::parse(&query.query)?, Expr::Log(_)) {
         return Err(HttpError::bad_request("only log selector is supported"));
     }
-    let wants_formats = wants_formats(request)?;
+    let parsers = parsers(request)?;
     query.categorize = true;
     let outcome = run_range(request, query).await?;
     match outcome.answer {
         QueryResult::Streams(streams) => {
-            Ok((NewestLines { streams, wants_formats, memory: outcome.memory }, limit))
+            Ok((NewestLines { streams, parsers, _memory: outcome.memory }, limit))
         }
         _ => Err(HttpError::bad_request("only log selector is supported")),
     }

@@ -35,8 +35,6 @@ struct StartResponse<'a> {
     /// The features that this server provides.
     features: Vec<&'static str>,
     newest_ns: NewestRows,
-    /// The common formats of log lines, by which the UI shows their fields.
-    log_formats: &'static [data_summaries::formats::Format],
     /// The incident file that this server is serving, if any.
     #[serde(skip_serializing_if = "Option::is_none")]
     incident: Option<incident_file::Manifest>,
@@ -93,7 +91,6 @@ pub async fn start(
         lines_max: context.reloaded_config().limits_config.max_entries_limit_per_query as u64,
         features,
         newest_ns,
-        log_formats: data_summaries::formats::all(),
         // The findings are large, and have their own endpoint.
         incident: context
             .services()
