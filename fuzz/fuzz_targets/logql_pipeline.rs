@@ -11,6 +11,7 @@ const STAGES: &[&str] = &[
     "| json a=`b.c[1]`, d=`[0]`",
     "| logfmt",
     "| logfmt --strict --keep-empty a=`b`",
+    "| parse",
     "| unpack | json",
     "| pattern `<a> <_>=<b>`",
     "| decolorize | logfmt | a > 5 or b > 1s and c > 1KB | drop a | keep b, c",

@@ -125,6 +125,10 @@ fn field_queries() -> Vec<Query> {
             "count by a field of a pattern",
             "sum by (status) (count_over_time({kind=\"nginx\"} | pattern `<ip> - - [<_>] \"<method> <path> <_>\" <status> <size> <_>` [25h]))",
         ),
+        instant(
+            "count by a field of parse",
+            "sum by (status) (count_over_time({kind=\"nginx\"} | parse [25h]))",
+        ),
         Query {
             name: "newest 100 lines with a json field",
             text: "{app=\"json-1\"} | json | status = 502".to_owned(),

@@ -115,6 +115,11 @@ pub enum LineFormat {
     Logfmt,
     /// Both JSON and logfmt, for a query with both parsers. A key without a value does not count as a field.
     JsonAndLogfmt,
+    /// Any format, which is decided for each line. A line that begins with `{"` is JSON, and one that begins with `key=` is logfmt.
+    Any {
+        /// Names whose values the parser computes from other fields if a line lacks them.
+        computed: &'static [&'static str],
+    },
     /// Captures separated by literal text. A capture ends at the first occurrence of the literal that follows
     /// it. If that literal is missing, the capture extends to the end of the line and is the last one. A line
     /// that lacks the literal before the first capture has no fields.
@@ -126,7 +131,7 @@ pub enum LineFormat {
 impl LineFormat {
     /// Whether lines name their fields, so that a value can be traced to its field. Captures have only positions.
     pub fn has_keys(&self) -> bool {
-        matches!(self, Self::Json | Self::Logfmt | Self::JsonAndLogfmt)
+        matches!(self, Self::Json | Self::Logfmt | Self::JsonAndLogfmt | Self::Any { .. })
     }
 }
 

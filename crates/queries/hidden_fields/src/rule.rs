@@ -88,8 +88,12 @@ impl Rule {
                 LineFormat::Json => true,
                 // A card number, or the value in `password: a b=c`, can continue past a space.
                 LineFormat::Logfmt => self.fields.is_empty() && !self.kinds.contains(&ValueKind::Card),
-                // A capture may be any part of a hidden value, and a mask may change the pairs that are found in a JSON object.
-                LineFormat::Pattern(_) | LineFormat::Regexp(_) | LineFormat::JsonAndLogfmt => false,
+                // A capture may be any part of a hidden value, and a mask may change the pairs that are found in a JSON object
+                // or the format of a line.
+                LineFormat::Pattern(_)
+                | LineFormat::Regexp(_)
+                | LineFormat::JsonAndLogfmt
+                | LineFormat::Any { .. } => false,
             }
     }
 

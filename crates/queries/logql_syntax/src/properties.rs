@@ -122,6 +122,7 @@ impl Stage {
             Self::Logfmt { .. } => parser("logfmt"),
             Self::Pattern(_) => parser("pattern"),
             Self::Regexp(_) => parser("regexp"),
+            Self::Parse => parser("parse"),
             Self::Unpack => {
                 StageProperties { input: Input::Text, text: TextEffect::Changed, ..parser("unpack") }
             }

@@ -8,6 +8,28 @@ fn error(text: &str) -> String {
 }
 
 #[test]
+fn parse_is_a_stage_unless_it_is_compared() {
+    for (stages, expected) in [
+        ("| PARSE | a > 1", "parse, a label filter"),
+        (r#"| parse != "x""#, "parse, a line filter"),
+        (r#"| parse !~ "x" | parse"#, "parse, a line filter, parse"),
+        (r#"| parse |= "x""#, "parse, a line filter"),
+        (r#"| parse = "x""#, "a label filter"),
+        (r#"| parse!="x""#, "a label filter"),
+        ("| parse != 5 | parse >= 1s", "a label filter, a label filter"),
+    ] {
+        let expr = parse(&format!(r#"{{a="b"}} {stages}"#)).unwrap();
+        let crate::ast::Expr::Log(log) = &expr else { panic!("{stages}") };
+        let names = Vec::from_iter(log.stages.iter().map(|stage| stage.properties().name));
+        assert_eq!(names.join(", "), expected, "{stages}");
+        assert_eq!(parse(&print(&expr)).unwrap(), expr, "{stages}");
+    }
+    for query in [r#"sum by (parse) (rate({a="b"} | parse [1m]))"#, r#"rate({a="b"}[1m] | parse)"#] {
+        assert!(parse(query).is_ok(), "{query}");
+    }
+}
+
+#[test]
 fn size_and_depth_are_bounded() {
     let long = format!("{{a=\"{}\"}}", "x".repeat(131_072));
     assert_eq!(error(&long), "parse error : input size too long (131078 > 131072)");

@@ -126,6 +126,7 @@ fn field_requests() -> Vec<ScanRequest> {
         LineFormat::Json,
         LineFormat::Logfmt,
         LineFormat::JsonAndLogfmt,
+        LineFormat::Any { computed: &["status"] },
         LineFormat::Pattern(pattern.into()),
     ];
     let request = |format| {

@@ -111,8 +111,13 @@ async fn all_clients_find_words_and_ids_in_texts_and_attributes() {
             http_client().post(format!("{}/flush", server.url())).send().await.unwrap().status().is_success()
         );
     }
-    let query = r#"{service_name="orders"} | search "deadlock""#;
-    let url = format!("{}/loki/api/v1/delete?start=1700000000&query={query}", server.url());
-    let (status, text) = send(Method::POST, &url, "", &Value::Null).await;
-    assert!(status == 400 && text.to_string().contains("cannot select lines to delete"), "{status} {text}");
+    for stages in [r#"search "deadlock""#, r#"parse | user="7""#] {
+        let query = format!(r#"{{service_name="orders"}} | {stages}"#);
+        let url = format!("{}/loki/api/v1/delete?start=1700000000&query={query}", server.url());
+        let (status, text) = send(Method::POST, &url, "", &Value::Null).await;
+        assert!(
+            status == 400 && text.to_string().contains("cannot select lines to delete"),
+            "{status} {text}"
+        );
+    }
 }

@@ -174,6 +174,12 @@ fn lines(query: &str) -> Result<(Vec<Matcher>, Condition, NamedValues)> {
             "`{stage}` cannot select lines to delete; name the text or the field, as in |= \"text\" or | user=\"7\""
         )));
     }
+    // A stored request must select the same lines in every release.
+    if log.stages.contains(&Stage::Parse) {
+        return Err(invalid(
+            "`| parse` cannot select lines to delete, because later releases may know more formats; use json, logfmt, pattern or regexp",
+        ));
+    }
     let condition = match log.stages.as_slice() {
         [] => Condition::None,
         stages => Condition::Lines(Pipeline::compile(stages, PipelineOutput::Lines)?, stages.into()),

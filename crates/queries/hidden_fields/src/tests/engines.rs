@@ -110,6 +110,7 @@ async fn logql_answers_equal_those_of_the_twin() {
         r#"ALL != "secret" |= "status""#,
         r#"ALL | json | status >= 500"#,
         r#"ALL | json | pan = "***""#,
+        r#"ALL | parse | pan = "***""#,
         r#"ALL | unpack | decolorize | logfmt | line_format "{{ .password | b64enc }} {{ __line__ }}""#,
         r#"ALL | to =~ "[*].*" | peer !~ "10.*""#,
         "sum(count_over_time(ALL[50s]))",
@@ -132,6 +133,7 @@ async fn logql_answers_equal_those_of_the_twin() {
         r#"ALL |= "find" | line_format "{{ urldecode __line__ }}" |= "secret@""#,
         r#"sum(count_over_time(ALL |= "secret" [50s]))"#,
         r#"sum(sum_over_time(ALL | json | unwrap pan | __error__ = "" [50s]))"#,
+        r#"sum(sum_over_time(ALL | parse | unwrap pan | __error__ = "" [50s]))"#,
     ];
     compare(Signal::Line, logs, &queries, &guesses).await;
 }

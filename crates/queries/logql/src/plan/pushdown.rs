@@ -182,7 +182,7 @@ impl Pushdown {
 }
 
 /// Returns the field values that a line must have to pass `stages`. They come from `=` filters after `json` or `logfmt`, up to the next
-/// stage that changes labels or text.
+/// stage that changes labels or text. `parse` gives none: indexes have whole words, and its values can be parts of words or be computed.
 fn required_fields(stages: &[Stage]) -> Vec<FieldValue> {
     let is_parser = |stage: &&Stage| matches!(stage, Stage::Json(_) | Stage::Logfmt { .. });
     let plain = stages

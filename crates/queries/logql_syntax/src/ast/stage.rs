@@ -30,6 +30,8 @@ pub enum Stage {
     Pattern(String),
     /// `| regexp "(?P<a>…)"`.
     Regexp(String),
+    /// `| parse`: the fields of a line in any known format.
+    Parse,
     /// `| unpack`.
     Unpack,
     /// `| decolorize`.
@@ -66,6 +68,7 @@ impl Display for Stage {
             }
             Self::Pattern(pattern) => write!(f, "| pattern {}", GoQuoted(pattern)),
             Self::Regexp(regex) => write!(f, "| regexp {}", GoQuoted(regex)),
+            Self::Parse => f.write_str("| parse"),
             Self::Unpack => f.write_str("| unpack"),
             Self::Decolorize => f.write_str("| decolorize"),
             Self::LabelFilter(filter) => write!(f, "| {filter}"),

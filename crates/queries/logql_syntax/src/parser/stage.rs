@@ -74,6 +74,10 @@ impl<'t> Parser<'t> {
         if let Some(join) = self.join()? {
             return Ok(join);
         }
+        if self.next_is_parse()? {
+            self.next()?;
+            return Ok(Stage::Parse);
+        }
         if self.next_is_distinct()? {
             self.next()?;
             return Ok(Stage::Distinct(self.list(Self::label)?));
@@ -128,6 +132,30 @@ impl<'t> Parser<'t> {
             trace_id::lines_of_spans(&ids).map(|_| Search::Spans(ids))
         };
         search.map(Some).map_err(|error| parse_error(position, error.message()))
+    }
+
+    /// Whether the stage `parse` comes next. A label may be called `parse`, so the following tokens decide.
+    fn next_is_parse(&mut self) -> Result<bool> {
+        if !matches!(*self.peek()?, Token::Identifier(name) if name.eq_ignore_ascii_case("parse")) {
+            return Ok(false);
+        }
+        let mut ahead = self.lexer.clone();
+        let Ok(Token::Word(word)) = ahead.next_token() else { return Ok(true) };
+        Ok(match word {
+            // These operators also begin a line filter. As in the canonical text, a space stands only before that.
+            Word::NotEqual | Word::NotMatches => {
+                self.lexer.rest().starts_with(char::is_whitespace)
+                    && matches!(ahead.next_token(), Ok(Token::Text(_) | Token::Function(Function::Ip)))
+            }
+            Word::Equal
+            | Word::EqualEqual
+            | Word::Matches
+            | Word::Less
+            | Word::LessEqual
+            | Word::Greater
+            | Word::GreaterEqual => false,
+            _ => true,
+        })
     }
 
     /// Whether `distinct a` comes next. A label may be called `distinct`, so the following token decides.

@@ -115,6 +115,7 @@ fn stage() -> impl Strategy<Value = Stage> {
         1 => (prop::collection::vec("[0-9a-fA-F]{1,16}", 1..3), any::<bool>()).prop_map(|(ids, is_span)| {
             Stage::Search(if is_span { Search::Spans(ids) } else { Search::Traces(ids) })
         }),
+        1 => Just(Stage::Parse),
         1 => Just(Stage::Unpack),
         1 => Just(Stage::Decolorize),
         1 => text().prop_map(Stage::LineFormat),

@@ -199,6 +199,22 @@ fn only_needed_fields_are_read() {
 }
 
 #[test]
+fn parse_reads_whole_lines_only_for_text_formats_and_computed_fields() {
+    let query = r#"sum by (status) (count_over_time({app="x"} | parse | status >= 300 [1s]))"#;
+    for (form, is_shortened) in [
+        (r#"{"path":"/a/N","status":S}"#, true),
+        ("path=/a/N status=S", true),
+        (r#"{"path":"/a/N","status":null,"code":S}"#, false),
+        ("path=/a/N code=S", false),
+        (r#"192.0.2.1 - - [04/Jan/2027:09:01:45 +0000] "GET /a/N HTTP/1.1" S 5"#, false),
+    ] {
+        let line = |n: usize| form.replace('N', &n.to_string()).replace('S', ["200", "404", "500"][n % 3]);
+        let (reduced, complete) = bytes_read(&Vec::from_iter((0..400).map(line)), query);
+        assert_eq!(reduced < complete / 10, is_shortened, "{reduced} and {complete} bytes for {form}");
+    }
+}
+
+#[test]
 fn the_forms_that_grafana_writes_read_as_little_as_their_plain_equivalents() {
     let line = |n: usize| match n % 2 {
         0 => format!(
@@ -384,6 +400,7 @@ fn any_filter() -> impl Strategy<Value = String> {
         "| json | logfmt",
         "| json | logfmt | drop __error__, __error_details__",
         "| logfmt | json",
+        "| parse",
         "| logfmt --keep-empty",
         "| logfmt --strict",
         "| logfmt b, y=\"a\"",
@@ -481,6 +498,7 @@ fn service_filter() -> impl Strategy<Value = String> {
         r#"json a="b", b="a", c"#,
         r#"logfmt a, b="a", c="b", x"#,
         r#"pattern "<a> <b> GET <_>""#,
+        "parse",
     ]);
     let filter =
         (service_name(), service_name(), 0u32..300, 0u8..12).prop_map(|(name, other, n, kind)| match kind {
@@ -641,7 +659,7 @@ proptest! {
                 let name = pick(&["a", "a", "a", "b", "b", "c", "c_extracted", "a_b"], name);
                 format!("{name} {} {}", pick(&[">", ">=", "<", "<=", "==", "!="], op), number % 12)
             });
-            let parser = pick(&["json", "logfmt", "json | logfmt", "logfmt --keep-empty", "json a=`b`"], parser);
+            let parser = pick(&["json", "logfmt", "json | logfmt", "logfmt --keep-empty", "json a=`b`", "parse"], parser);
             let log = format!("{{app=`x`}} | {parser} | {first} {} {second}", pick(&["|", "and", "or"], connective));
             let query = format!("sum by (pod) (count_over_time({log} | drop __error__ [1s]))");
             let expected = evaluate(&store, &query, false).0;

@@ -132,7 +132,7 @@ proptest! {
     ) {
         let name = FUNCTIONS[of];
         let rows: Vec<Row> = rows.into_iter().map(|((pod, second), value)| (pod, second, value)).collect();
-        let unwrap = if of < 4 { "" } else { "| logfmt | unwrap v" };
+        let unwrap = if of < 4 { "" } else { ["| logfmt | unwrap v", "| parse | unwrap v"][seed as usize % 2] };
         let parameter = if name == "quantile_over_time" { "0.3, " } else { "" };
         let inner = format!(r#"{name}({parameter}{{pod=~".+"}} {unwrap} [{range}s] offset {offset}s)"#);
         let around = ["", "sum", "avg", "count", "max", "min"][around];

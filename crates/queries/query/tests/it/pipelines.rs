@@ -19,7 +19,7 @@ const END_NS: i64 = 1_741_640_400 * SECOND_NS;
 const FORMATS: [&str; 4] = ["json", "logfmt", "plain", "packed"];
 
 /// Format of the lines, the parser, and its labels for the method and for the duration.
-const PARSERS: [(&str, &str, &str, &str); 16] = [
+const PARSERS: [(&str, &str, &str, &str); 18] = [
     ("json", "json", "request_method", "took"),
     ("json", r#"json method="request.method", ms="took""#, "method", "ms"),
     ("json", r#"json method="list[0]", took"#, "method", "took"),
@@ -35,6 +35,8 @@ const PARSERS: [(&str, &str, &str, &str); 16] = [
     ("logfmt", r#"logfmt | logfmt method="verb""#, "method", "took"),
     ("plain", r#"pattern "<_> [<method>] [<ms>] <_>""#, "method", "ms"),
     ("plain", r"regexp `\[(?P<app>\w*)\] \[(?P<ms>\d*)\]`", "app_extracted", "ms"),
+    ("json", "parse", "request_method", "took"),
+    ("logfmt", "parse", "verb", "took"),
     ("packed", "unpack", "verb", "took"),
 ];
 
@@ -207,7 +209,7 @@ proptest! {
     #[test]
     fn sums_tables_and_joins_equal_their_lines(
         lines in prop::collection::vec((1i64..1000, 0u8..6, 0u8..5), 1..80),
-        stages in prop::array::uniform16(prop::collection::vec(select(&STAGES[..]), 0..3)),
+        stages in prop::array::uniform18(prop::collection::vec(select(&STAGES[..]), 0..3)),
     ) {
         for (hours, window) in [(1, "5s"), (720, "1m")] {
             let fixture = Fixture::new(lines.clone(), hours * HOUR_NS);

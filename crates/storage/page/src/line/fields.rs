@@ -2,13 +2,14 @@
 //!
 //! For a query on the field `ms`, the line `{"id":"04f3a","path":"/cart","ms":5}` is returned as `{"ms":5}`. The decision is made once per
 //! template, from its literals and the [`Alphabet`]s of its columns. These must prove where each field starts and ends, whatever its value
-//! is. Each format has its rules in its own module: [`json`], [`logfmt`], [`two_formats`], [`captures`]. If there is no such proof for a
-//! template, its lines are returned whole.
+//! is. Each format has its rules in its own module: [`json`], [`logfmt`], [`two_formats`], [`any_format`], [`captures`]. If there is no
+//! such proof for a template, its lines are returned whole.
 //!
 //! Shortened lines repeat: thousands of lines may reduce to a few statuses. So each distinct line is returned once, together with each
 //! row's index into these lines. If the query only tests a field, one value represents all values with the same outcome. Numbers that the
 //! query aggregates are returned separately from the surrounding text.
 
+mod any_format;
 mod bounds;
 mod captures;
 mod classes;

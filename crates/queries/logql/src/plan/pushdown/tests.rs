@@ -66,6 +66,7 @@ fn values_of_parsed_fields_are_hints_while_they_come_from_the_stored_line() {
         "line_format `a=1`",
         "label_format a=`1`",
         "unpack",
+        "parse",
         "decolorize",
         "pattern `1<a>`",
     ] {

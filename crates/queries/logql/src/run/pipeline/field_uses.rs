@@ -101,7 +101,11 @@ impl<'a> LabelUses<'a> {
                 }
                 Operator::JsonExtractions(parser) => uses.labels = Some(parser.label_names()),
                 Operator::LogfmtExtractions(_, parser) => uses.labels = Some(parser.label_names()),
-                Operator::Json | Operator::Logfmt(_) | Operator::Pattern(_) | Operator::Regexp(_) => {}
+                Operator::Json
+                | Operator::Logfmt(_)
+                | Operator::Pattern(_)
+                | Operator::Regexp(_)
+                | Operator::Parse => {}
                 _ => return None,
             }
         }

@@ -75,8 +75,17 @@ impl ParserHints {
 
     /// Names of the labels that parsers look for; `None` if they look for all.
     pub(super) fn needed_labels(&self) -> Option<Vec<String>> {
-        let names = || self.needed.iter().map(|name| name.get().text().to_owned());
-        (!self.needed.is_empty()).then(|| names().collect())
+        (!self.needs_all()).then(|| self.needed_names().map(str::to_owned).collect())
+    }
+
+    /// Whether a parser that runs must extract every field.
+    pub(super) fn needs_all(&self) -> bool {
+        self.needed.is_empty()
+    }
+
+    /// Names of the labels that parsers look for, unless they look for all.
+    pub(super) fn needed_names(&self) -> impl Iterator<Item = &str> {
+        self.needed.iter().map(|name| name.get().text())
     }
 
     /// Names of the labels on which the samples depend, whether parsed or not. `None` stands for all: a

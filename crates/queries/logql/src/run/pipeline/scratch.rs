@@ -25,6 +25,8 @@ pub(super) struct Buffers {
     pub(super) name: String,
     /// Label name with the suffix for clashes.
     pub(super) suffixed: String,
+    /// Route made from a path.
+    pub(super) route: Vec<u8>,
     /// Output of a template.
     pub(super) formatted: String,
     pub(super) template: TemplateScratch,

@@ -15,6 +15,7 @@ mod label_filter;
 mod label_path;
 mod line_filter;
 mod logfmt;
+mod parse;
 mod path_expression;
 mod pattern;
 mod regexp;
@@ -63,6 +64,7 @@ pub(super) enum Operator {
     LogfmtExtractions(Flags, LogfmtExtractor),
     Pattern(PatternParser),
     Regexp(RegexpParser),
+    Parse,
     Unpack,
     Decolorize,
     LineFormat(LineTemplate),
@@ -125,6 +127,7 @@ impl Operator {
                 Self::Pattern(PatternParser::compile(pattern).map_err(in_parser("pattern"))?)
             }
             Stage::Regexp(regex) => Self::Regexp(RegexpParser::compile(regex).map_err(in_parser("regexp"))?),
+            Stage::Parse => Self::Parse,
             Stage::Unpack => Self::Unpack,
             Stage::Decolorize => Self::Decolorize,
             Stage::LineFormat(template) => {
@@ -157,6 +160,7 @@ impl Operator {
             | Self::LogfmtExtractions(..)
             | Self::Pattern(_)
             | Self::Regexp(_)
+            | Self::Parse
             | Self::Unpack
             | Self::Decolorize
             | Self::Drop(_)
@@ -176,6 +180,7 @@ impl Operator {
             }
             Self::Pattern(parser) => (LineFormat::Pattern(parser.pieces()?), needed?),
             Self::Regexp(parser) => (LineFormat::Regexp(parser.pieces()?), needed?),
+            Self::Parse => (LineFormat::Any { computed: &logline::REQUEST_FIELDS }, needed?),
             Self::Logfmt(_)
             | Self::LogfmtExtractions(..)
             | Self::LineFilter(_)
@@ -219,6 +224,7 @@ impl Operator {
             }
             Self::Pattern(parser) => parser.parse(&go::decode_utf8(text), row, &mut buffers.suffixed).into(),
             Self::Regexp(parser) => parser.parse(&go::decode_utf8(text), row, &mut buffers.suffixed).into(),
+            Self::Parse => parse::parse(text, row, buffers).into(),
             Self::Unpack => {
                 let names = [&mut buffers.name, &mut buffers.suffixed];
                 unpack::unpack(&go::decode_utf8(text), row, output, names)

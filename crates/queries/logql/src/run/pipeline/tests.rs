@@ -5,6 +5,7 @@ use super::*;
 use logql_syntax::ast::{Expr, LogExpr, MetricExpr};
 use model::LabelsBuilder;
 
+mod parse;
 mod properties;
 mod samples;
 

@@ -15,12 +15,12 @@ use query::join::Stores;
 use query::logql::run::RangeQuery;
 use query::shared::eval::window::Steps;
 
-/// Lines in JSON and logfmt, each with its own id. Many share their time, and some of the application `cut` are truncated. The id of
-/// a job is in the metadata of some lines, and in the text of others.
+/// Lines in JSON, logfmt and text, each with its own id. Many share their time, and some of the application `cut` are truncated. The id
+/// of a job is in the metadata of some lines, and in the text of others.
 fn lines(random: &Random, seconds: i64, namespace: &str, count: i64) -> Vec<Row> {
     let times = random.pick(&[15, 60]);
     let line = |id: i64| {
-        let app = random.text("json;json;json;logfmt;logfmt;cut");
+        let app = random.text("json;json;json;logfmt;logfmt;text;cut");
         let pod = random.text("a;a;b");
         let status = random.text("200;200;404;500");
         let took = random.below(30);
@@ -30,6 +30,9 @@ fn lines(random: &Random, seconds: i64, namespace: &str, count: i64) -> Vec<Row>
             if random.one_in(3) { (Some(job), ("step", "1")) } else { (None, job) };
         let text = match app {
             "logfmt" => format!("status={status} took={took} user=u{user} {name}={value} id={id}"),
+            "text" => format!(
+                r#"12:00:00 INFO "GET /{id} HTTP/1.1" {status} took={took} user=u{user} {name}={value} id={id}"#
+            ),
             "cut" if random.one_in(4) => format!(r#"{{"status":{status},"took":{took},"id":"{id}"#),
             _ => format!(
                 r#"{{"status":{status},"took":{took},"user":"u{user}","{name}":"{value}","id":"{id}"}}"#
@@ -62,12 +65,13 @@ impl Grammar<'_> {
     }
 
     fn parsed(&self) -> String {
-        let format = self.random.text("json;logfmt");
+        let format = self.random.text("json;json;logfmt;logfmt;text");
+        let parser = if format == "text" || self.random.one_in(4) { "parse" } else { format };
         let stage = self.random.text(
             r#";;;| status < 500;| user=~"u[1-5]";| took > 9 or status="404";| drop id;| keep status, took, pod;
             | job="job-01";| job="job-01";| label_format who=user;| label_format class="{{.status}}x""#,
         );
-        format!("{} | {format} {stage}", self.unparsed(format))
+        format!("{} | {parser} {stage}", self.unparsed(format))
     }
 
     fn window(&self) -> String {

@@ -150,7 +150,7 @@ async fn found_times(stores: &Stores, text: &str) -> BTreeSet<i64> {
 }
 
 /// The stages whose fields a search must find.
-const PARSERS: &[&str] = &["json", "logfmt"];
+const PARSERS: &[&str] = &["json", "logfmt", "parse"];
 const VALUES: &str = "Müller;支付失败;ЗАКАЗ;paid😀;/api/orders;<nil>;C:\\new;it's;a&b=c;say \"hello\";one\ttwo;\
     \x1b[31mrefused\x1b[0m;order-7f3a9c2e41d8b6057/é;10.0.0.1:5432";
 
@@ -172,10 +172,17 @@ fn escaped(random: &Random, value: &str) -> String {
     value.chars().map(spelling).collect()
 }
 
-/// A line in JSON or logfmt. Most lines have no value of [`VALUES`], so that filters and indexes rule out pages.
+/// A line in JSON, logfmt or a text format. Most lines have no value of [`VALUES`], so that filters and indexes rule out pages.
 fn escaped_line(random: &Random, number: i64) -> Row {
-    let value = escaped(random, if random.one_in(5) { random.text(VALUES) } else { "handled" });
-    let text = random.pick(&[format!(r#"{{"a":{{"msg":"{value}"}}}}"#), format!(r#"msg="{value}" ok=true"#)]);
+    let plain = if random.one_in(4) { random.text(VALUES) } else { "handled" };
+    let value = escaped(random, plain);
+    let text = match random.below(8) {
+        0..=2 => format!(r#"{{"a":{{"msg":"{value}"}}}}"#),
+        3..=5 => format!(r#"msg="{value}" ok=true"#),
+        6 => format!("09:10:21.335 [main] \x1b[33mWARN\x1b[0m com.shop.App -- {plain}"),
+        _ => r#"192.0.2.1 - - [04/Jan/2027:09:01:45 +0000] "GET /items/7?q=x HTTP/1.1" 502 5 "-" "curl/8.5""#
+            .to_owned(),
+    };
     Row {
         stream: Labels::from_pairs([("app", random.text("web;jobs"))]),
         ts_ns: START_NS + (number + 1) * SECOND_NS,
@@ -191,7 +198,9 @@ async fn extracted_words(stores: &Stores) -> BTreeMap<String, BTreeSet<i64>> {
         let query = format!(r#"{{app=~".+"}} | {parser}"#);
         let QueryResult::Streams(streams) = result(stores, query, 1000).await else { panic!() };
         for stream in &streams {
-            let fields = stream.labels.iter().filter(|(name, _)| *name != "app" && !name.starts_with("__"));
+            // A route is computed, so it is no text of the line.
+            let is_in_text = |name: &str| !matches!(name, "app" | "route") && !name.starts_with("__");
+            let fields = stream.labels.iter().filter(|(name, _)| is_in_text(name));
             let parts = fields.flat_map(|(_, value)| value.split([' ', '"']));
             for word in parts.filter(|word| !word.is_empty()) {
                 words.entry(word.to_owned()).or_default().extend(stream.lines.iter().map(|line| line.ts_ns));

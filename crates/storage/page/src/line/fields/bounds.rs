@@ -109,7 +109,7 @@ impl FieldBounds {
             LineFormat::Json => JSON,
             LineFormat::Logfmt => LOGFMT,
             LineFormat::JsonAndLogfmt => JSON_AND_LOGFMT,
-            LineFormat::Pattern(_) | LineFormat::Regexp(_) => return false,
+            LineFormat::Any { .. } | LineFormat::Pattern(_) | LineFormat::Regexp(_) => return false,
         };
         let mut input = self.bytes();
         let mut has_record = false;

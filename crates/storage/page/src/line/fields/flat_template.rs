@@ -140,6 +140,15 @@ impl FlatTemplate {
         Some(text)
     }
 
+    /// Whether the value of a field begins with a digit and is a word in every line.
+    pub fn is_number(&self, value: &Segment<'_>) -> bool {
+        if let Segment::WholeValue { slot, .. } = value {
+            let alphabet = self.slots.iter().find(|one| one.slot == *slot).map(|one| one.alphabet);
+            return alphabet.is_some_and(|alphabet| alphabet.starts_with_digit() && alphabet.is_word());
+        }
+        self.constant_value(value).is_some_and(|text| !text.is_empty() && text.iter().all(u8::is_ascii_digit))
+    }
+
     /// Number of bytes and slots.
     pub fn len(&self) -> usize {
         self.text.len() + self.slots.len()

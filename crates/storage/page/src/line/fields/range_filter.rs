@@ -6,7 +6,7 @@
 use super::flat_template::{FlatTemplate, Segment};
 use super::numbers::{Numbers, SPARSE_ONE_IN, values_of};
 use super::two_formats::TwoFormatProjector;
-use super::{json, logfmt};
+use super::{any_format, json, logfmt};
 use crate::bitmap::Bitmap;
 use crate::cached_page::{CacheKey, HeapSize, NumberField};
 use crate::line::layout::table::ColumnEncoding;
@@ -134,6 +134,7 @@ impl Reader<'_> {
                 LineFormat::Json => json::project(&flat, &fields),
                 LineFormat::Logfmt => logfmt::project(&flat, &fields),
                 LineFormat::JsonAndLogfmt => two_formats.project(&flat, &fields)?,
+                LineFormat::Any { computed } => any_format::project(&flat, &fields, computed),
                 LineFormat::Pattern(_) | LineFormat::Regexp(_) => None,
             };
             let columns = table.templates.slots(template);

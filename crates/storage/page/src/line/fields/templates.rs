@@ -8,7 +8,7 @@ use super::deduplicate::COMPARED_VALUES_MAX;
 use super::flat_template::{self, FlatPart, FlatTemplate, Segment};
 use super::tester::FieldTester;
 use super::two_formats::TwoFormatProjector;
-use super::{captures, json, logfmt};
+use super::{any_format, captures, json, logfmt};
 use crate::line::layout::table::{ColumnEncoding, Table};
 use crate::line::read::{Reader, SlotProjection};
 use base::Result;
@@ -87,6 +87,7 @@ pub fn project<'f>(
             LineFormat::Json => json::project(flat, fields),
             LineFormat::Logfmt => logfmt::project(flat, fields),
             LineFormat::JsonAndLogfmt => two_formats.project(flat, fields)?,
+            LineFormat::Any { computed } => any_format::project(flat, fields, computed),
             LineFormat::Pattern(pieces) => {
                 captures::project_pattern(flat, pieces, fields, (reader, &mut budget))?
             }

@@ -42,6 +42,12 @@ pub fn parse(text: &str, row: &mut Row<'_>, scratch: &mut JsonScratch) -> bool {
     }
 }
 
+/// Like [`parse`], but a syntax error only ends the reading.
+pub fn parse_valid_start(text: &str, row: &mut Row<'_>, scratch: &mut JsonScratch) -> bool {
+    scratch.prefix.clear();
+    !matches!(parse_object(text, row, scratch, 0), Err(Stop::Requested(ParserAction::Drop)))
+}
+
 /// Records that a line is not valid JSON. Returns whether the line passes.
 pub fn set_json_error(row: &mut Row<'_>, error: JsonError) -> bool {
     row.set_parser_error(JSON_ERROR, &error.to_string())
