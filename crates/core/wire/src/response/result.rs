@@ -3,7 +3,10 @@
 use crate::json_text::{put_integer, put_sample_time, put_sample_value, put_string};
 use crate::response::stats::Stats;
 use crate::response::{put_array, put_key, put_labels, put_strings};
-use model::{LabelsRef, QueryResult, ResultLine, TableColumns};
+use model::{Labels, LabelsRef, QueryResult, ResultLine, TableColumns};
+
+/// Returns the JSON for the `description` of a line, given the labels of its stream.
+pub type Describe = fn(&Labels, &ResultLine) -> Vec<u8>;
 
 /// Fields of a response besides the result.
 #[derive(Clone, Debug, Default)]
@@ -11,6 +14,8 @@ pub struct ResponseMetadata {
     /// Whether the client requested `categorize-labels`. Lines then have their structured metadata and parsed labels apart from
     /// the labels of the stream.
     pub is_categorized: bool,
+    /// The source of the lines' descriptions, if the client requested them.
+    pub describe: Option<Describe>,
     /// Warnings about the result.
     pub warnings: Vec<String>,
     /// Position at which the next page begins, for clients that read page by page.
@@ -37,7 +42,7 @@ pub fn query(result: &QueryResult, metadata: &ResponseMetadata) -> Vec<u8> {
         out.extend_from_slice(b",\"encodingFlags\":[\"categorize-labels\"]");
     }
     put_key(&mut out, "result");
-    put_result(&mut out, result, metadata.is_categorized);
+    put_result(&mut out, result, metadata);
     if let Some(cursor) = &metadata.cursor {
         put_key(&mut out, "cursor");
         put_string(&mut out, cursor.as_bytes());
@@ -78,13 +83,16 @@ fn estimated_len(result: &QueryResult) -> usize {
     STATS_LEN + result_len
 }
 
-fn put_result(out: &mut Vec<u8>, result: &QueryResult, is_categorized: bool) {
+fn put_result(out: &mut Vec<u8>, result: &QueryResult, metadata: &ResponseMetadata) {
     match result {
         QueryResult::Streams(streams) => put_array(out, streams, |out, stream| {
             out.extend_from_slice(b"{\"stream\":");
             put_labels(out, stream.labels.as_ref());
             out.extend_from_slice(b",\"values\":");
-            put_array(out, &stream.lines, |out, line| put_line(out, line, is_categorized));
+            put_array(out, &stream.lines, |out, line| {
+                let description = metadata.describe.map(|describe| describe(&stream.labels, line));
+                put_line(out, line, metadata.is_categorized, description.as_deref());
+            });
             out.push(b'}');
         }),
         QueryResult::Matrix(series) => put_array(out, series, |out, series| {
@@ -103,19 +111,29 @@ fn put_result(out: &mut Vec<u8>, result: &QueryResult, is_categorized: bool) {
     }
 }
 
-/// Appends `["<ns>","<text>"]`, with structured metadata and parsed labels as a third element if `is_categorized`.
-pub(super) fn put_line(out: &mut Vec<u8>, line: &ResultLine, is_categorized: bool) {
+/// Appends `["<ns>","<text>"]`, with structured metadata and parsed labels as a third element if `is_categorized`. A `description` is in
+/// that element too.
+pub(super) fn put_line(
+    out: &mut Vec<u8>,
+    line: &ResultLine,
+    is_categorized: bool,
+    description: Option<&[u8]>,
+) {
     out.extend_from_slice(b"[\"");
     put_integer(out, line.ts_ns);
     out.extend_from_slice(b"\",");
     put_string(out, &line.text);
-    if is_categorized {
+    if is_categorized || description.is_some() {
         out.extend_from_slice(b",{");
         for (key, labels) in [("structuredMetadata", &line.metadata), ("parsed", &line.parsed)] {
             if !labels.is_empty() {
                 put_key(out, key);
                 put_labels(out, labels.as_ref());
             }
+        }
+        if let Some(description) = description {
+            put_key(out, "description");
+            out.extend_from_slice(description);
         }
         out.push(b'}');
     }

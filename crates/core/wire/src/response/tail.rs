@@ -1,7 +1,7 @@
 //! WebSocket frames of Loki's `tail`.
 
 use crate::json_text::put_integer;
-use crate::response::result::put_line;
+use crate::response::result::{Describe, put_line};
 use crate::response::{put_array, put_key, put_labels};
 use model::{Labels, ResultLine};
 
@@ -25,13 +25,19 @@ pub struct DroppedLine {
 }
 
 /// Encodes a frame. Each line is a stream of its own, as in Loki. `dropped` are lines dropped since the previous frame.
-pub fn frame(lines: &[TailLine], dropped: &[DroppedLine], is_categorized: bool) -> Vec<u8> {
+pub fn frame(
+    lines: &[TailLine],
+    dropped: &[DroppedLine],
+    is_categorized: bool,
+    describe: Option<Describe>,
+) -> Vec<u8> {
     let mut out = b"{\"streams\":".to_vec();
     put_array(&mut out, lines, |out, line| {
         out.extend_from_slice(b"{\"stream\":");
         put_labels(out, line.labels.as_ref());
         out.extend_from_slice(b",\"values\":[");
-        put_line(out, &line.line, is_categorized);
+        let description = describe.map(|describe| describe(&line.labels, &line.line));
+        put_line(out, &line.line, is_categorized, description.as_deref());
         out.extend_from_slice(b"]}");
     });
     if !dropped.is_empty() {

@@ -136,15 +136,28 @@ fn detected_labels_fields_and_patterns() {
 }
 
 #[test]
+fn a_description_stands_beside_the_metadata_of_its_line() {
+    let lines = [TailLine { labels: labels(&[("a", "1")]), line: line(7, b"x", &[("m", "2")], &[]) }];
+    let frame = read(&frame(&lines, &[], true, Some(|_, _| b"{}".to_vec())));
+    assert_eq!(
+        frame["streams"][0]["values"][0][2],
+        json!({"structuredMetadata": {"m": "2"}, "description": {}})
+    );
+}
+
+#[test]
 fn small_objects_and_tail_frames() {
     assert_eq!(text(format_query(Ok("{a=\"b\"}"))), r#"{"status":"success","data":"{a=\"b\"}"}"#);
     assert_eq!(text(format_query(Err("no"))), r#"{"status":"invalid-query","error":"no"}"#);
     assert_eq!(text(object([("version", "0.1.0"), ("branch", "")])), r#"{"version":"0.1.0","branch":""}"#);
     let lines = [TailLine { labels: labels(&[("a", "1")]), line: line(7, b"x", &[("m", "2")], &[]) }];
     let dropped = [DroppedLine { ts_ns: 6, labels: labels(&[("a", "1")]) }];
-    assert_eq!(text(frame(&lines, &[], false)), r#"{"streams":[{"stream":{"a":"1"},"values":[["7","x"]]}]}"#);
     assert_eq!(
-        read(&frame(&lines, &dropped, true)),
+        text(frame(&lines, &[], false, None)),
+        r#"{"streams":[{"stream":{"a":"1"},"values":[["7","x"]]}]}"#
+    );
+    assert_eq!(
+        read(&frame(&lines, &dropped, true, None)),
         json!({"streams": [{"stream": {"a": "1"}, "values": [["7", "x", {"structuredMetadata": {"m": "2"}}]]}],
             "dropped_entries": [{"timestamp": "6", "labels": {"a": "1"}}], "encodingFlags": ["categorize-labels"]})
     );

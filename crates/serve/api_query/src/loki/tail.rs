@@ -10,6 +10,7 @@ mod session;
 
 pub use limiter::TailLimiter;
 
+use crate::loki::description;
 use crate::loki::query::run_in_row_order;
 use crate::{QueryRequest, reader};
 use api_common::error::{HttpError, HttpResult};
@@ -174,6 +175,7 @@ async fn start_session(
         subscription,
         filter,
         format,
+        describe: description::requested(request)?,
         shows_only_lines: reader::is_grafana(&request.headers),
         clock: request.context.clock().clone(),
         delay: query.delay,

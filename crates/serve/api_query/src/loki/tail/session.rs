@@ -15,6 +15,7 @@ use std::pin::Pin;
 use std::time::Duration;
 use tokio::time::{Instant, MissedTickBehavior, interval, sleep, sleep_until};
 use wire::response::missing_data::add_warnings;
+use wire::response::result::Describe;
 use wire::response::tail::{DroppedLine, TailLine, frame};
 
 /// Maximum number of lines in a frame.
@@ -59,6 +60,8 @@ pub struct SessionConfig {
     /// Query of the tail.
     pub filter: TailFilter,
     pub format: FrameFormat,
+    /// The source of the lines' descriptions, if the client requested them.
+    pub describe: Option<Describe>,
     /// Whether the client ignores all other fields of frames, as Grafana does. It gets warnings as lines then.
     pub shows_only_lines: bool,
     /// Clock for the times of warnings.
@@ -226,7 +229,9 @@ impl TailSession {
             lines.extend(self.config.shows_only_lines.then(|| warning_line(ts_ns, warning)));
         }
         let mut body = match self.config.format {
-            FrameFormat::Current => frame(&lines, &dropped, self.config.filter.has_categorized_labels()),
+            FrameFormat::Current => {
+                frame(&lines, &dropped, self.config.filter.has_categorized_labels(), self.config.describe)
+            }
             FrameFormat::Legacy => legacy_frame(lines, &dropped),
         };
         add_warnings(&mut body, &warnings);
