@@ -16,7 +16,7 @@ test('the field that sets errors apart comes first, in lines and in spans', asyn
   await network.getByRole('button', { name: 'amex', exact: true }).click()
   await expect
     .poll(() => new URL(page.url()).searchParams.get('q'))
-    .toBe('{service_name="payment"} | json | card_network="amex"')
+    .toBe('{service_name="payment"} | parse | card_network="amex"')
 
   // A box around the slow spans of the incident.
   await page.goto(

@@ -1,9 +1,6 @@
 import { execFile } from 'node:child_process'
-import { readFileSync } from 'node:fs'
-import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { expect, test } from 'vitest'
-import { parse } from 'yaml'
 import { pushSpans } from '../shop/push.ts'
 import { makeShop } from '../shop/shop.ts'
 import { violations } from './axe.ts'
@@ -11,14 +8,13 @@ import { expectNoErrors, openPage, pushText, rangeBefore, savedText, startServer
 import { button, countClicks } from './journey.ts'
 import { BINARY } from './server.ts'
 
-const FORMATS_PAGE = join(import.meta.dirname, '../../docs/reference/log-formats.md')
 const GRAFANA = { 'User-Agent': 'Grafana/12.0.0' }
 const DRILLDOWN = { ...GRAFANA, 'X-Query-Tags': 'Source=grafana-lokiexplore-app' }
 const ROUTES = ['cart', 'items', 'login', 'orders', 'pay', 'search', 'users']
 
 /** Ten requests of each route, of which one fails. Later routes are slower. */
-async function startNginx(settings: string[] = []): Promise<string> {
-  const { url } = await startServer(settings)
+async function startNginx(): Promise<string> {
+  const { url } = await startServer()
   const startMs = thisMinute() - 600_000
   const lines = Array.from({ length: 70 }, (_, at): [number, string] => [
     startMs + at * 5000,
@@ -88,7 +84,7 @@ test('an access log has levels, its errors are counted as bars, and its columns 
   expectNoErrors(page)
 })
 
-test('a typed filter finds the levels that prefixes state, and offers those of access logs', async () => {
+test('a typed filter finds the levels of prefixes and of access logs', async () => {
   const url = await startNginx()
   const texts = [
     'E0104 09:01:47.819000       1 pods.go:330] no info about the pod',
@@ -103,27 +99,45 @@ test('a typed filter finds the levels that prefixes state, and offers those of a
   const q = '{service_name=~".+"} | detected_level="error"'
   const page = await openPage(`${url}/ui/logs?${new URLSearchParams({ q })}`)
   const messages = page.getByRole('grid', { name: 'Log lines' }).locator('.text')
-  await expect
-    .poll(() => messages.allInnerTexts())
-    .toEqual([expect.stringMatching(/^no info about the pod/), expect.stringMatching(/^declined\W+at Payments/)])
-  await button(page.getByRole('note'), 'Include the levels of access logs').click()
   await expect.poll(() => messages.count()).toBe(2 + 7)
-  await expect.poll(() => page.getByRole('note').count()).toBe(0)
+  expect((await messages.allInnerTexts()).slice(0, 3)).toEqual([
+    expect.stringMatching(/^no info about the pod/),
+    expect.stringMatching(/^declined\W+at Payments/),
+    expect.stringMatching(/^GET \/users\/6\?page=2 503/),
+  ])
   expectNoErrors(page)
 })
 
-test('an ingest rule stores the level and the fields of an access log for every client', async () => {
-  const rule = /```yaml\n(# access-logs\.yaml\n[^]*?)```/.exec(readFileSync(FORMATS_PAGE, 'utf8'))?.[1] ?? ''
-  const url = await startNginx([`limits_config.ingest_rules=${JSON.stringify([parse(rule)])}`])
-  const count = async (filter: string) =>
-    (await trefoil(url, 'query', `{service_name="nginx"} | ${filter}`, '-o', 'raw', '--limit', '100')).stdout
-      .trim()
-      .split('\n').length
-  const filters = ['detected_level="error"', 'detected_level="info"', 'status="503"']
-  expect(await Promise.all(filters.map(count))).toEqual([7, 63, 7])
-  const read = async (path: string) => (await fetch(`${url}${path}`, { headers: DRILLDOWN })).text()
-  expect(await read('/loki/api/v1/detected_fields?query={service_name="nginx"}')).toContain('"status"')
-  expect(await read('/trefoil/api/v1/errors')).toContain('"nginx"')
+test('clicks and typed filters find the lines of a stream before and after it changes its format', async () => {
+  const url = await startNginx()
+  const texts = [
+    '192.0.2.1 - - [04/Jan/2027:09:01:45 +0000] "GET /pay/1 HTTP/1.1" 503 12 "-" "curl/8.5"',
+    'level=error method=GET path=/pay/2 status=503',
+    '{"level":"error","method":"GET","path":"/pay/3","status":503}',
+  ]
+  await pushText(
+    url,
+    { service_name: 'nginx' },
+    texts.map((text, at) => [thisMinute() - 60_000 - at, text]),
+  )
+  const selector = '{service_name="nginx"}'
+  const address = (q: string) => `${url}/ui/logs?${new URLSearchParams({ q })}`
+  const page = await openPage(address(selector))
+  const rows = page.getByRole('grid', { name: 'Log lines' }).getByRole('row')
+  const result = async () => [new URL(page.url()).searchParams.get('q'), await rows.count()]
+  await page.getByRole('button', { name: /^Keep only error 10$/ }).click()
+  await expect.poll(result).toEqual([`${selector} | detected_level="error"`, 10])
+
+  await rows.first().click()
+  const detail = page.getByRole('complementary', { name: 'Line' })
+  await detail.getByText('route', { exact: true }).hover()
+  await button(detail, 'Keep only route /pay/{id}').click()
+  await expect.poll(result).toEqual([`${selector} | detected_level="error" | parse | route="/pay/{id}"`, 4])
+
+  await page.goto(address(`${selector} | status >= 500`))
+  await button(page, 'Add | parse').click()
+  await expect.poll(result).toEqual([`${selector} | parse | status >= 500`, 10])
+  expectNoErrors(page)
 })
 
 test('a sorted list keeps its total, a ratio divides the sums, and a link keeps the hidden series', async () => {

@@ -82,7 +82,7 @@ test('the builder reads durations, a count that becomes a stat covers the range,
 
   await page.goto(`${url}/ui/logs`)
   await page.getByLabel('Show', { exact: true }).selectOption('Maximum')
-  for (const name of ['Choose a field', 'took logfmt']) await button(page, name).click()
+  for (const name of ['Choose a field', 'took parsed']) await button(page, name).click()
   await page.getByRole('row', { name: /Maximum took.* 52 ms 2 s / }).waitFor()
   expectNoErrors(page)
 })

@@ -13,9 +13,11 @@ import {
   orderOf,
   sortedBy,
   stagesOf,
+  unparsedNames,
   withKeptValues,
   withLineFilter,
   withLogFilters,
+  withParser,
   withValue,
   withoutLevels,
   wordsToQuery,
@@ -119,6 +121,14 @@ test('a missing parser precedes the filters on its field', async () => {
   expect(withValue(await logql('{b="1"} | json | a="x"'), field, 'y', true)).toBe(
     '{b="1"} | json | regexp `a | (?P<a>b)` | logfmt | a=~"x|y"',
   )
+})
+
+test('a filter without a parser gets `parse` before it', async () => {
+  const query = await logql('{b="1"} | detected_level="error" | a >= 500 or c="d"')
+  expect(unparsedNames(query)).toEqual(['a', 'c'])
+  const parsed = withParser(query, { ...line, parser: 'parse' })
+  expect(parsed).toBe('{b="1"} | detected_level="error" | parse | a >= 500 or c="d"')
+  expect(unparsedNames(await logql(parsed))).toEqual([])
 })
 
 test('small edits', async () => {
@@ -269,15 +279,15 @@ test('TraceQL by who checks a condition', async () => {
 
 test('filters have the source text of values', async () => {
   const fields = textFields({
-    text: '{"id":1823456789012345675,"id":2,"5xx":10.50,"a-b":{"c":["\\u00e4", 1.0]}}',
+    text: '{"id":1823456789012345675,"a-b":{"c":["\\u00e4", 1.0]}}',
+    description: { fields: [{ name: 'id', value: '1823456789012345675' }] },
     labels: {},
     metadata: {},
     parsed: {},
   } as Line)
   const syntax = await logql('{a="b"}')
   expect(fields.map((field) => withValue(syntax, field, filterValue(field, field.value), true))).toEqual([
-    '{a="b"} | json | id="1823456789012345675"',
-    '{a="b"} | json | _5xx="10.50"',
+    '{a="b"} | parse | id="1823456789012345675"',
     '{a="b"} | json a_b_c=`["a-b"]["c"]` | a_b_c=`["ä", 1.0]`',
   ])
 })

@@ -66,7 +66,7 @@ function randomModel(random: Random, language: Language): QueryModel {
     const regex = escapedRegex(text()) + random.pick(['', '.*', '|b+', '$service', '${a:csv}'])
     return { name: name(), origin, operator, values: [language === 'traceql' ? JSON.stringify(regex) : regex] }
   }
-  const parser = language === 'logql' ? random.pick(['', 'json', 'logfmt']) : ''
+  const parser = language === 'logql' ? random.pick(['', 'parse', 'json', 'logfmt']) : ''
   const origins: Filter['origin'][] = language === 'logql' ? ['label', 'text', 'metadata'] : ['label']
   const filters = origins.concat(parser ? ['line'] : []).flatMap((origin) => several(0, 2, () => filter(origin)))
   const metric = language !== 'promql' ? '' : random.chance(0.7) ? random.pick(METRICS) : text(1)

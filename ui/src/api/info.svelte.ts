@@ -2,7 +2,6 @@
 
 import { route } from '../state/route.svelte'
 import { asApiError, type ApiError } from './client'
-import { setLogFormats } from './logFormats'
 import { fetchStart, type ServerStart } from './server'
 
 class Server {
@@ -14,7 +13,6 @@ class Server {
     this.error = undefined
     try {
       const start = await fetchStart()
-      setLogFormats(start.logFormats ?? [])
       if (tenant !== route.tenant) return
       this.start = start
       this.error = undefined

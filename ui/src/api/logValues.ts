@@ -16,9 +16,6 @@ export interface ValueCount {
   count: number
 }
 
-/** A parser finds the fields that the ones before it have not found, and `logfmt` finds some in any text. */
-const rank = (parser: string) => ['json', 'logfmt'].indexOf(parser)
-
 /** The labels, and then the other fields that the server has detected. */
 export function logFields(labels: { label: string; cardinality: number }[], detected: DetectedField[]): LogField[] {
   const known = new Set(labels.map(({ label }) => label))
@@ -32,7 +29,7 @@ export function logFields(labels: { label: string; cardinality: number }[], dete
       type: 'string',
     })),
     ...others.map(({ label, cardinality, parsers, type }): LogField => {
-      const parser = joinedParsers(...(parsers ?? []).toSorted((a, b) => rank(a) - rank(b))) || undefined
+      const parser = joinedParsers(...(parsers ?? [])) || undefined
       return { name: label, origin: parser ? 'line' : 'metadata', parser, distinct: cardinality, type }
     }),
   ]

@@ -9,6 +9,18 @@ const API = 'loki/api/v1/'
 export const LEVELS = ['fatal', 'error', 'warn', 'info', 'debug', 'unknown'] as const
 export type Level = (typeof LEVELS)[number]
 
+/** The server's reading of a line. */
+export interface Description {
+  level?: string
+  /** The text with which a row begins. Without it, a row shows the whole line. */
+  message?: string
+  /** The fields that `| parse` gives. A row lists those whose values it shows nowhere else. */
+  fields: { name: string; value: string; isListed?: boolean }[]
+  unlistedMetadata?: string[]
+  traceId?: string
+  spanId?: string
+}
+
 export interface Line {
   /** Names the line in URLs. It is only the time until `withIds` has completed it. */
   id: string
@@ -22,6 +34,7 @@ export interface Line {
   metadata: Labels
   /** Labels that the query made from the line. */
   parsed: Labels
+  description?: Description | undefined
 }
 
 /** Cost of an answer. */
@@ -37,7 +50,7 @@ interface Stats {
 
 interface StreamEntry {
   stream: Labels
-  values: [string, string, { structuredMetadata?: Labels; parsed?: Labels }?][]
+  values: [string, string, { structuredMetadata?: Labels; parsed?: Labels; description?: Description }?][]
 }
 
 interface QueryData {
@@ -52,22 +65,10 @@ interface QueryAnswer {
   warnings?: string[]
 }
 
-const LEVEL_WORDS: Record<string, Level> = {
-  critical: 'fatal',
-  crit: 'fatal',
-  panic: 'fatal',
-  emerg: 'fatal',
-  alert: 'fatal',
-  err: 'error',
-  warning: 'warn',
-  notice: 'info',
-  informational: 'info',
-  trace: 'debug',
-}
-
-export function levelOf(text: string | undefined): Level {
-  const word = text?.toLowerCase() ?? ''
-  return LEVEL_WORDS[word] ?? LEVELS.find((level) => level === word) ?? 'unknown'
+/** The colour and mark of a stored level. The rare levels at both ends share those of their neighbours. */
+export function levelOf(stored: string | undefined): Level {
+  if (stored === 'critical') return 'fatal'
+  return stored === 'trace' ? 'debug' : (LEVELS.find((level) => level === stored) ?? 'unknown')
 }
 
 const HEADERS = { 'X-Loki-Response-Encoding-Flags': 'categorize-labels' }
@@ -98,12 +99,11 @@ function linesOf(streams: StreamEntry[]): Line[] {
     for (const [ns, text, extra] of values) {
       const metadata = extra?.structuredMetadata ?? {}
       const parsed = extra?.parsed ?? {}
-      const level = levelOf(
-        parsed.detected_level ?? metadata.detected_level ?? stream.detected_level ?? parsed.level ?? stream.level,
-      )
+      const description = extra?.description
+      const level = levelOf(description?.level)
       const ms = msOfNs(ns)
       const shown = shownText(text || (metadata.event_name ?? stream.event_name ?? ''))
-      lines.push({ id: ns, ns, ms, text, shown, level, labels: stream, metadata, parsed })
+      lines.push({ id: ns, ns, ms, text, shown, level, labels: stream, metadata, parsed, description })
     }
   }
   return lines
@@ -126,11 +126,13 @@ export interface LineOptions extends RequestOptions {
   partial?: boolean
   /** The query orders its lines itself. */
   sorted?: boolean
+  /** Descriptions take more memory than their lines. Lines without one have no level, fields or trace. */
+  describe?: boolean
 }
 
 /** Lines of a range, newest first unless `forward`. */
 export async function fetchLines(query: string, range: TimeRange, options: LineOptions = {}): Promise<LinePage> {
-  const { limit = 500, cursor, forward = false, partial = false, sorted = false, ...rest } = options
+  const { limit = 500, cursor, forward = false, partial = false, sorted = false, describe = true, ...rest } = options
   const params = {
     query,
     limit,
@@ -138,6 +140,7 @@ export async function fetchLines(query: string, range: TimeRange, options: LineO
     direction: forward ? 'forward' : 'backward',
     cursor: sorted ? undefined : cursor,
     partial: partial ? 'true' : undefined,
+    describe: String(describe),
   }
   const answer = await getJson<QueryAnswer>(`${API}query_range`, params, { ...rest, headers: HEADERS })
   const { data, warnings = [] } = answer

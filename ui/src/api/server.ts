@@ -2,7 +2,6 @@
 
 import type { TimeRange } from '../state/time'
 import { getJson } from './client'
-import type { LogFormat } from './logFormats'
 
 export const API = 'trefoil/api/v1/'
 
@@ -16,7 +15,6 @@ export interface ServerStart {
   features: string[]
   /** Time of the newest row of each signal in Unix nanoseconds; null without rows. */
   newestNs: { logs: string | null; metrics: string | null; traces: string | null }
-  logFormats?: LogFormat[]
   /** The file that the server shows. */
   incident?: Incident
 }

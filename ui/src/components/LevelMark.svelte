@@ -4,18 +4,13 @@
 
   interface Props {
     level: Level
-    /** Whether the level follows from the status of a request, and is not stated in the line. */
-    isImplied?: boolean
     /** Only the first letter, for narrow lists. */
     isShort?: boolean
   }
-  let { level, isImplied = false, isShort = false }: Props = $props()
+  let { level, isShort = false }: Props = $props()
 </script>
 
-<span
-  class={['level', `level-${level}`, { implied: isImplied, short: isShort }]}
-  title={isImplied ? `${level}, by the status of the request` : level}
->
+<span class={['level', `level-${level}`, { short: isShort }]} title={level}>
   {level === 'unknown' ? '–' : isShort ? level[0] : level}
 </span>
 
@@ -48,9 +43,5 @@
   .level-fatal {
     --fill: var(--error-tint);
     box-shadow: inset 0 0 0 1px color-mix(in srgb, currentColor 30%, transparent);
-  }
-  .implied {
-    background: color-mix(in srgb, var(--fill) 55%, var(--card));
-    font-weight: 500;
   }
 </style>

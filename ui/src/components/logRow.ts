@@ -1,7 +1,8 @@
 // The text of a row: the message of its line first, and then the other fields as pairs.
 
 import { exceptionOfLine, exceptionText } from '../api/exceptions'
-import { formatOf, isLogfmt, textFields } from '../api/lineFields'
+import { isJson } from '../api/jsonText'
+import { textFields } from '../api/lineFields'
 import { shownText, type Line } from '../api/loki'
 
 /** How a list shows its lines: by message and fields, as they were written, or only by their columns. */
@@ -16,12 +17,9 @@ export interface RowText {
   pairs: string
 }
 
-/** Names of the message, the most usual first. */
-const MESSAGE = ['message', 'msg', 'MESSAGE', '_m', '_message', 'RenderedMessage', '_mt', 'event', 'log', 'body']
-const REQUEST = ['method', 'path', 'status']
-/** The row has the time and the level already. Ids and the fields of OTLP itself say nothing at a glance. */
+/** The row has the level and the exception already, and the fields of OTLP itself say nothing at a glance. */
 const UNLISTED =
-  /^(_?(time(stamp)?|ts|t|l)|(detected_|log_)?level|lvl|levelname|severity(_text|_number)?|(trace|span)_?(id|flags)|flags|observed_timestamp|event_name|(scope|exception|telemetry)_.*|__.*)$/i
+  /^(detected_level|severity_(text|number)|(trace_)?flags|observed_timestamp|event_name|(scope|exception|telemetry)_.*|__.*)$/
 /** Longer lines are dumps, whose parsing would delay the list. */
 const PARSED_CHARS_MAX = 20_000
 
@@ -29,24 +27,19 @@ const pairText = ([name, value]: [string, string]) => `${name}=${/[\s"]/.test(va
 
 /** The message of a line, and the fields of its text that the message lacks. */
 function parts(line: Line): [message: string, fields: [string, string][]] {
-  const reading = formatOf(line)
-  const isStructured = () => line.text.trimStart().startsWith('{') || isLogfmt(line.text)
-  const all = reading?.fields ?? (line.text.length <= PARSED_CHARS_MAX && isStructured() ? textFields(line) : [])
-  if (all.length === 0) return [line.shown, []]
-  const values = new Map(all.map(({ name, value }) => [name, value]))
-  const isRequest = reading?.format.route !== undefined
-  const leading = isRequest ? REQUEST : MESSAGE.filter((name) => values.get(name)).slice(0, 1)
-  const message = leading.map((name) => values.get(name)).join(' ') + (reading?.rest ?? '')
-  return [
-    message.trimEnd(),
-    [...values].filter(([name]) => !leading.includes(name) && !(isRequest && name === 'route')),
-  ]
+  const { text, description } = line
+  if (description?.message === undefined || text.length > PARSED_CHARS_MAX) return [line.shown, []]
+  // The fields of a cut line, or of one with text behind its object, are not all that it says.
+  if (text.trimStart().startsWith('{') && !isJson(text)) return [line.shown, []]
+  const listed = textFields(line).filter(({ isListed }) => isListed)
+  return [description.message, listed.map(({ name, value }) => [name, value])]
 }
 
 export function rowText(line: Line, mode: LineMode, columns: string[]): RowText {
   if (mode === 'none') return { message: '', pairs: '' }
   const [own, fields] = mode === 'raw' ? [line.shown, []] : parts(line)
-  const listed = mode === 'raw' ? [] : [...new Map([...fields, ...Object.entries(line.metadata)])]
+  const metadata = Object.entries(line.metadata).filter(([name]) => !line.description?.unlistedMetadata?.includes(name))
+  const listed = mode === 'raw' ? [] : [...new Map([...fields, ...metadata])]
   const pairs = listed.filter(([name, value]) => value && !UNLISTED.test(name) && !columns.includes(name))
   // The text of a line often says nothing of its exception.
   const exception = exceptionOfLine(line)

@@ -5,6 +5,7 @@ import { fetchMetadata, fetchMetricLabels, fetchMetricLabelValues } from '../api
 import { fetchTags, fetchTagValues } from '../api/tempoTags'
 import { route } from '../state/route.svelte'
 import { openJoin, withoutJoins, type Language } from './joins'
+import { PARSE, PARSERS } from './logql'
 import { tokenize } from './tokens'
 import {
   AGGREGATIONS,
@@ -87,7 +88,12 @@ async function completeLogql(before: string, after: string): Promise<Completion 
     const [open, close] = ['{', '}'].map((brace) => tokenize(before).find(({ text }) => text === brace))
     const selector = open && close ? before.slice(open.from, close.to) : ''
     const fields = await remembered(`fields ${selector}`, () => fetchFields(selector, range)).catch(() => [])
-    const names = fields.map(({ label, type }): Option => ({ label, detail: type, type: 'label' }))
+    const tokens = tokenize(before.slice(0, from))
+    const hasParser = tokens.some(({ text }, at) => tokens[at - 1]?.text === '|' && PARSERS.includes(text))
+    const names = fields.map(({ label, type, parsers }): Option => {
+      const apply = parsers?.length && !hasParser ? `${PARSE} | ${label}` : label
+      return { label, detail: type, type: 'label', apply }
+    })
     return { from, options: [...words(LOGQL_STAGES, 'stage'), ...names] }
   }
   if (/["`][^"`]*$/.test(before.replace(/"[^"]*"|`[^`]*`/g, '')) || /\w\s+\w*$/.test(before)) return undefined

@@ -79,12 +79,12 @@ export type FieldOrigin = 'label' | 'metadata' | 'line'
 export interface FieldName {
   name: string
   origin: FieldOrigin
-  /** The stages that make a label of a field of the line, such as `json` or `json | logfmt`. */
+  /** The stages that make a label of a field of the line, such as `parse`. */
   parser?: string | undefined
 }
 
-/** The level that was stored with a line. */
-export const LEVEL_FIELD: FieldName = { name: 'detected_level', origin: 'metadata' }
+/** The stage that gives the fields of a line in any format. */
+export const PARSE = 'parse'
 
 /** The stages of a parser, without the `|` between them. */
 export const parserStages = (parser = ''): string[] =>
@@ -94,13 +94,7 @@ export const parserStages = (parser = ''): string[] =>
 export const joinedParsers = (...parsers: (string | undefined)[]): string =>
   [...new Set(parsers.flatMap((parser) => parserStages(parser)))].join(' | ')
 
-/** A parser in a few words, such as `json and regexp`. */
-export const parserName = (parser: string): string =>
-  [...new Set(parserStages(parser).map((stage) => stage.split(' ')[0]))]
-    .filter((name) => name !== 'label_format')
-    .join(' and ')
-
-const PARSERS = ['json', 'logfmt', 'pattern', 'regexp', 'unpack']
+export const PARSERS = [PARSE, 'json', 'logfmt', 'pattern', 'regexp', 'unpack']
 /** These stages and those after them apply to the whole result or to numbers. */
 const RESULT_STAGES = ['sort', 'distinct', 'stats', 'unwrap']
 /** Filters that begin with a keyword. */
@@ -158,20 +152,28 @@ export function missingParser(syntax: Syntax, ...fields: FieldName[]): string {
     .join('')
 }
 
+/** The fields that a filter compares with values. */
+function comparedNames(stage: SyntaxNode): string[] {
+  const matchers = stageName(stage) === '' ? childrenOf(stage, 'matcher') : []
+  return matchers.flatMap(({ children }) => children[0]?.text ?? [])
+}
+
+/** The fields by which a query without any parser filters, besides the level. */
+export function unparsedNames(syntax: Syntax): string[] {
+  const stages = stagesOf(syntax)
+  return stages.some(isParser) ? [] : stages.flatMap(comparedNames).filter((name) => name !== 'detected_level')
+}
+
 /** Adds the missing parser of a field before the first filter on it, which would otherwise drop the lines that it reads. */
 function parserEdit(syntax: Syntax, field: FieldName): Edit {
   const stages = stagesOf(syntax)
-  const at = stages.findIndex((stage) => onlyMatcher(stage)?.children[0]?.text === field.name)
+  const at = stages.findIndex((stage) => comparedNames(stage).includes(field.name))
   const end = at < 0 ? endOfLines(syntax) : ((stages[at - 1] ?? selectorOf(syntax))?.to ?? 0)
   return insertion(end, missingParser(syntax, field))
 }
 
 /** The query with the parser of a field. */
 export const withParser = (syntax: Syntax, field: FieldName): string => edited(syntax, [parserEdit(syntax, field)])
-
-/** Whether a stage of the query compares the field with a value. */
-export const isFiltered = (syntax: Syntax, { name }: FieldName): boolean =>
-  filtersOf(syntax, 'metadata').some((filter) => filter.name === name)
 
 /** The comparisons with strings in the selector, or in stages of their own. `values` is undefined unless they are listed. */
 function filtersOf(syntax: Syntax, origin: FieldOrigin) {

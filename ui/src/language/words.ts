@@ -3,6 +3,7 @@
 export type Word = [name: string, meaning: string]
 
 export const LOGQL_STAGES: Word[] = [
+  ['parse', 'extracts labels from the fields of any line: JSON, logfmt or a common format'],
   ['json', 'extracts labels from the fields of JSON lines'],
   ['logfmt', 'extracts labels from key=value pairs'],
   ['pattern', 'extracts labels from the named parts of a pattern: "<ip> - <user>"'],
@@ -157,7 +158,7 @@ export const TRACEQL_FUNCTIONS: Word[] = [
 
 export const KEYWORDS = new Set(
   (
-    'json logfmt pattern regexp unpack decolorize line_format label_format drop keep unwrap search distinct sort by without on ' +
+    'parse json logfmt pattern regexp unpack decolorize line_format label_format drop keep unwrap search distinct sort by without on ' +
     'stats ignoring group_left group_right and or unless bool offset select with error ok unset true false nil in not of'
   ).split(' '),
 )

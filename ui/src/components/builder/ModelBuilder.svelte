@@ -14,7 +14,7 @@
   } from '../../language/builder/model'
   import { plainValue, writeQuery } from '../../language/builder/text'
   import type { Language } from '../../language/joins'
-  import { joinedParsers, parserName } from '../../language/logql'
+  import { joinedParsers, PARSE, parserStages } from '../../language/logql'
   import { fittingAggregation } from '../../language/promql'
   import Icon from '../Icon.svelte'
   import Menu from '../Menu.svelte'
@@ -141,8 +141,9 @@
       {/each}
       {#if model.parser}
         {const filters = $derived(model.filters.filter(({ origin }) => origin !== 'line'))}
+        {const formats = $derived(parserStages(model.parser).join(' and '))}
         <span class="chip plain">
-          parsed as {parserName(model.parser)}{@render remove('the parser and its filters', {
+          {model.parser === PARSE ? 'parsed' : `parsed with ${formats}`}{@render remove('the parser and its filters', {
             ...model,
             parser: '',
             filters,

@@ -10,7 +10,6 @@ import { linesQuery, LOG_FIELD, streamSelector } from '../../language/builder/lo
 import type { Field, QueryModel } from '../../language/builder/model'
 import { metricSelector } from '../../language/builder/promql'
 import { attributeField, SPAN_FIELD, spansetText } from '../../language/builder/traceql'
-import { parserName } from '../../language/logql'
 import { byInterest, metricKind, type MetricKind } from '../../language/promql'
 import { containingRegex } from '../../language/tokens'
 import { route } from '../../state/route.svelte'
@@ -77,7 +76,7 @@ async function logFieldEntries(selector: string, signal: AbortSignal): Promise<F
     .map(({ name, origin, parser, type }) => ({
       value: name,
       label: fieldLabel(name),
-      detail: parser ? parserName(parser) : origin,
+      detail: parser ? 'parsed' : origin,
       origin,
       parser,
       isNumeric: ['int', 'float', 'duration', 'bytes'].includes(type),

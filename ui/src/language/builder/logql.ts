@@ -1,7 +1,15 @@
 // Writes the builder's model as LogQL, and reads it back.
 
-import { isFormatStage } from '../../api/logFormats'
-import { ALL_MATCHER, DROP_ERRORS, joinedParsers, onlyMatcher, parserStages, SEARCH_STAGES, stageName } from '../logql'
+import {
+  ALL_MATCHER,
+  DROP_ERRORS,
+  joinedParsers,
+  onlyMatcher,
+  PARSE,
+  parserStages,
+  SEARCH_STAGES,
+  stageName,
+} from '../logql'
 import { childrenOf, findAll, type SyntaxNode } from '../syntax'
 import { conditionText, groupedText, readMatcher, stringText } from './matchers'
 import {
@@ -67,7 +75,7 @@ export function writeLogql(model: QueryModel): string {
   const lines = linesQuery(model)
   if (aggregation === 'none') return lines
   // A single line with an error would fail the query. Such lines are counted, but have no number to measure.
-  const mayFail = model.parser !== '' || model.filters.some(({ operator }) => isComparison(operator))
+  const mayFail = !['', PARSE].includes(model.parser) || model.filters.some(({ operator }) => isComparison(operator))
   const counted = mayFail ? lines + DROP_ERRORS : lines
   // One parser may fail on a line that another reads.
   const parsedLines = parserStages(model.parser).length > 1 ? counted : lines
@@ -106,8 +114,7 @@ const SHAPES = new Map<string, Aggregation>([
 ])
 
 const isParser = (stage: SyntaxNode) =>
-  (['json', 'logfmt'].includes(stageName(stage)) && stage.children.length === 2) ||
-  isFormatStage(stage.text.slice(1).trim())
+  [PARSE, 'json', 'logfmt'].includes(stageName(stage)) && stage.children.length === 2
 
 /** Reads stages up to the first that is neither a simple filter nor a parser before all filters of parsed fields. */
 function readStages(stages: SyntaxNode[]) {

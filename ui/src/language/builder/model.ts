@@ -52,7 +52,7 @@ export interface QueryModel {
   metric: string
   /** In the order of their origins: labels, text, metadata, and fields of the line. */
   filters: Filter[]
-  /** Only LogQL: `json`, `logfmt`, the stages of a common format, several of these, or empty. */
+  /** Only LogQL: `parse`, `json`, `logfmt`, several of these, or empty. */
   parser: string
   aggregation: Aggregation
   /** The numeric field of logs or spans that a statistic or quantile is taken of. In LogQL it may have a conversion: `bytes(size)`. */

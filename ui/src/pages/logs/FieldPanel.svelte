@@ -17,14 +17,11 @@
   interface Props {
     query: string
     columns: string[]
-    levelField: FieldName
-    /** Lets the query read the levels that the statuses of access logs imply. Undefined if there is no need. */
-    readLevels: (() => void) | undefined
     keep: (field: FieldName, value: string, keep: boolean) => void
     run: (query: string) => void
     toggleColumn: (name: string) => void
   }
-  let { query, columns, levelField, readLevels, keep, run, toggleColumn }: Props = $props()
+  let { query, columns, keep, run, toggleColumn }: Props = $props()
 
   /** Labels that say most about a line; they are open at first. */
   const FIRST = ['service_name', 'detected_level', 'level', 'severity']
@@ -54,13 +51,7 @@
   const isMeasured = ({ name, type }: Field) =>
     ['int', 'float', 'duration', 'bytes'].includes(type) && !NOT_MEASURED.test(name)
 
-  const all = $derived(
-    logFields(labels.data ?? [], fields.data ?? []).map((field) =>
-      field.name === levelField.name && field.origin !== 'label'
-        ? { ...field, parser: undefined, ...levelField }
-        : field,
-    ),
-  )
+  const all = $derived(logFields(labels.data ?? [], fields.data ?? []))
   const groups = $derived.by(() => {
     const isLabel = (field: Field) => field.origin === 'label' || field.name === 'detected_level'
     // A field stays in its place when one of its values is chosen.
@@ -151,21 +142,5 @@
       colours={COLOURS.get(field.name)}
       keep={({ value }, isWanted) => choose(field, value, isWanted)}
     />
-    {#if readLevels && field.name === levelField.name}
-      <button
-        class="button small levels"
-        onclick={readLevels}
-        title="The status of an access log implies a level that is not stored"
-      >
-        Include the levels of access logs
-      </button>
-    {/if}
   {/snippet}
 </FieldList>
-
-<style>
-  .levels {
-    margin: 0 0 var(--space-2) var(--space-3);
-    font-weight: 400;
-  }
-</style>

@@ -6,7 +6,7 @@
   import Chart from '../../components/Chart.svelte'
   import type { ChartSeries } from '../../components/chartOptions'
   import Placeholder from '../../components/Placeholder.svelte'
-  import { countQuery, missingParser, type FieldName } from '../../language/logql'
+  import { countQuery } from '../../language/logql'
   import { query as ask } from '../../api/query.svelte'
   import { route } from '../../state/route.svelte'
   import { niceStep, type TimeRange } from '../../state/time'
@@ -14,12 +14,11 @@
 
   interface Props {
     query: string
-    levelField: FieldName
     onselect?: ((range: TimeRange) => void) | undefined
     /** The heading. */
     children: Snippet
   }
-  let { query, levelField, onselect, children }: Props = $props()
+  let { query, onselect, children }: Props = $props()
 
   const BARS = 90
 
@@ -29,9 +28,7 @@
     // The server may align the windows, so the first and the last can include lines outside the range.
     const stepMs = Math.max(1, Math.round((endMs - startMs) / Math.max(1, Math.round((endMs - startMs) / nice))))
     const ends = { startMs: startMs + stepMs, endMs }
-    const field = levelField
-    const syntax = await parseQuery(query, 'logql')
-    const counted = countQuery(syntax, stepMs, [field.name], missingParser(syntax, field))
+    const counted = countQuery(await parseQuery(query, 'logql'), stepMs, ['detected_level'])
     const { frame } = await fetchLogSeries(counted, ends, stepMs, { signal })
     return { frame, stepMs }
   })

@@ -13,7 +13,6 @@
   import { permanentAddress, route } from '../../state/route.svelte'
   import { clockText, dateText } from '../../state/time'
   import { jsonValues, prettyText } from './line'
-  import { impliedLevel } from './listFields'
   import { traceLink } from './traceLink'
 
   interface Props {
@@ -28,7 +27,6 @@
   let { line, link, close, showContext, keep, toggleColumn }: Props = $props()
 
   const text = $derived(prettyText(line.text))
-  const implied = $derived(impliedLevel(line))
   const exception = $derived(exceptionOfLine(line))
   const traceUrl = $derived(traceLink(line))
   const groups = $derived.by(() => {
@@ -61,7 +59,7 @@
 <div class={['detail', { wide: exception?.stackTrace || line.text.includes('\n') }]}>
   <SidePanel label="Line" {close} leavesFocus>
     {#snippet heading()}
-      <LevelMark level={implied ?? line.level} isImplied={Boolean(implied)} />
+      <LevelMark level={line.level} />
       <h2>{line.labels.service_name ?? 'Log line'}</h2>
       <time class="caption">{dateText(line.ms, route.zone)}, {clockText(line.ms, route.zone)}</time>
     {/snippet}

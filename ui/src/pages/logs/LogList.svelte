@@ -1,7 +1,6 @@
 <!-- The lines of an answer: level, time, chosen columns, message and fields. -->
 <script lang="ts">
   import { fieldValue } from '../../api/lineFields'
-  import { hasLogFormats } from '../../api/logFormats'
   import type { Line } from '../../api/loki'
   import LevelMark from '../../components/LevelMark.svelte'
   import { seriesColourMap } from '../../components/seriesColours'
@@ -9,7 +8,7 @@
   import type { FieldName } from '../../language/logql'
   import { route } from '../../state/route.svelte'
   import { clockText, dateTimeText, isoText } from '../../state/time'
-  import { columnField, impliedLevel } from './listFields'
+  import { columnField } from './listFields'
   import { rowText, type LineMode, type RowText } from '../../components/logRow'
   import { lineBreaks, piecesOf } from './rowLayout'
 
@@ -126,7 +125,6 @@
   /** Wrapping needs the texts of all lines again with each new page. */
   const textOf = $derived.by(() => {
     const [texts, how, listed] = [new WeakMap<Line, RowText>(), shownMode, shownColumns]
-    void hasLogFormats()
     return (line: Line) => {
       const text = texts.get(line) ?? rowText(line, how, listed)
       texts.set(line, text)
@@ -203,13 +201,11 @@
       {#snippet row(index)}
         {const line = $derived(lines[index])}
         {#if line}
-          {const implied = $derived(impliedLevel(line))}
-          {const level = $derived(implied ?? line.level)}
           <!-- svelte-ignore a11y_click_events_have_key_events -->
           <div
             class={[
               'line',
-              level,
+              line.level,
               { open: line === opened, marked: line === marked, at: line === cursor, selected: selected?.has(line) },
             ]}
             aria-current={line === marked || undefined}
@@ -218,7 +214,7 @@
             aria-rowindex={index + 1}
             onclick={(event) => onclick(event, line)}
           >
-            <span class="mark" role="gridcell"><LevelMark {level} isImplied={Boolean(implied)} {isShort} /></span>
+            <span class="mark" role="gridcell"><LevelMark level={line.level} {isShort} /></span>
             <span class="time" role="gridcell" title={isoText(line.ms, route.zone)}>
               {spansDays ? dateTimeText(line.ms, route.zone) : clockText(line.ms, route.zone)}
             </span>

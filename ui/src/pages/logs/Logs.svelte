@@ -22,14 +22,12 @@
   import {
     ALL_STREAMS,
     countQuery,
-    isFiltered,
     isWords,
-    LEVEL_FIELD,
     orderOf,
     sortedBy,
+    unparsedNames,
     withLineFilter,
     withoutSort,
-    withParser,
     withTrailingWords,
     withValue,
     wordsToQuery,
@@ -50,7 +48,7 @@
   import { LineLoader } from './lines.svelte'
   import { closeContext, LinkedContext } from './linkedContext.svelte'
   import { followLinkedLine } from './linkedLine.svelte'
-  import { fieldOfLines, impliedLevels } from './listFields'
+  import { fieldOfLines } from './listFields'
   import LogList from './LogList.svelte'
   import type { LineMode } from '../../components/logRow'
   import { Tail } from './tail.svelte'
@@ -94,13 +92,6 @@
   const chosen = $derived(lines.filter((line) => selected.has(line)))
   const hasSeveralServices = $derived(lines.some((line) => line.labels.service_name !== lines[0]?.labels.service_name))
   const columns = $derived((route.get('cols') || (hasSeveralServices ? 'service_name' : '')).split(',').filter(Boolean))
-  const implied = $derived(impliedLevels(lines))
-  const hasLevelFilter = $derived(isFiltered(parsed.last, LEVEL_FIELD))
-  /** Implied levels need a scan of all lines, so they count unasked only where most lines have one. */
-  const levelParser = $derived(implied.share >= 0.5 && !hasLevelFilter ? implied.field.parser : undefined)
-  const levelField = $derived<FieldName>(
-    levelParser ? { ...LEVEL_FIELD, origin: 'line', parser: levelParser } : LEVEL_FIELD,
-  )
   const openId = $derived(route.get('open'))
   const opened = $derived(openId ? findLine(lines, openId) : undefined)
   const searched = $derived([...searchedTexts(parsed.last), ...(found ? [found] : [])])
@@ -314,8 +305,8 @@
             to: Math.round(route.range.endMs),
           })}
       />
-    {:else if hasLevelFilter && !contextId}
-      {#await loadPart(() => import('./ImpliedLevelsNote.svelte')) then part}
+    {:else if unparsedNames(parsed.last).length > 0 && !contextId}
+      {#await loadPart(() => import('./MissingParserNote.svelte')) then part}
         {#if part}<part.default {query} {run} />{/if}
       {/await}
     {/if}
@@ -342,22 +333,11 @@
     </section>
   {:else if isEditorDrawn}
     <div class={['facets', { opened }]}>
-      <FieldPanel
-        {query}
-        {columns}
-        {levelField}
-        {keep}
-        {run}
-        {toggleColumn}
-        readLevels={implied.share > 0 && !levelParser && !hasLevelFilter
-          ? () => parsed.use((syntax) => run(withParser(syntax, implied.field)))
-          : undefined}
-      />
+      <FieldPanel {query} {columns} {keep} {run} {toggleColumn} />
     </div>
     <section>
       <Histogram
         {query}
-        {levelField}
         onselect={view === 'differs'
           ? ({ startMs, endMs }) => go({ vs: `${Math.round(startMs)}-${Math.round(endMs)}` })
           : undefined}

@@ -81,7 +81,8 @@
 
   async function save(format: Format): Promise<void> {
     const controller = new AbortController()
-    const question = { query, range: route.range, forward: isOldestFirst, partial }
+    const hasColumnOfText = columns.some((name) => lines[0]?.labels[name] === undefined)
+    const question = { query, range: route.range, forward: isOldestFirst, partial, describe: hasColumnOfText }
     try {
       const { fileOf } = await import('./download')
       const { lines: all, cut } = tail

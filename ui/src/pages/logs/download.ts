@@ -1,6 +1,6 @@
 // Files of log lines: text, JSON lines or a table.
 
-import { fieldValue, formatLevel } from '../../api/lineFields'
+import { fieldValue } from '../../api/lineFields'
 import type { Line } from '../../api/loki'
 import { csvOf } from '../../state/files'
 
@@ -18,17 +18,10 @@ function nameInFile(name: string, names: Set<string>): string {
 
 const timeText = (line: Line) => new Date(line.ms).toISOString()
 
-/** The labels of a line, and the level and the columns that the list reads from its text. */
+/** The labels of a line, and the columns that the list reads from its text. */
 function fieldsOf(line: Line, shownColumns: string[]): Record<string, string> {
-  const level = formatLevel(line)?.name
   const cells = shownColumns.map((name) => [name, fieldValue(line, name)] as const).filter(([, value]) => value)
-  return {
-    ...line.labels,
-    ...line.metadata,
-    ...line.parsed,
-    ...Object.fromEntries(cells),
-    ...(level && { detected_level: level }),
-  }
+  return { ...line.labels, ...line.metadata, ...line.parsed, ...Object.fromEntries(cells) }
 }
 
 /** A table has `shownColumns` before the other fields. With `hasOnlyColumns`, it has only the time and these columns. */

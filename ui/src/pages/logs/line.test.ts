@@ -1,13 +1,13 @@
 import { expect, test } from 'vitest'
-import { textFields, traceOf } from '../../api/lineFields'
 import type { Line } from '../../api/loki'
+import { rowText } from '../../components/logRow'
 import { templateOf } from '../../language/template'
 import { csvCell } from '../../state/files'
 import { msOfNs } from '../../state/time'
 import { fileOf } from './download'
 import { jsonValues, prettyText, segments } from './line'
 
-const line = (text: string, metadata: Record<string, string> = {}): Line => ({
+const line = (text: string, fields: Record<string, string> = {}): Line => ({
   id: '1',
   ns: '1000000',
   ms: 1,
@@ -15,30 +15,22 @@ const line = (text: string, metadata: Record<string, string> = {}): Line => ({
   shown: text,
   level: 'info',
   labels: { app: 'a' },
-  metadata,
+  metadata: {},
   parsed: {},
+  description: { fields: Object.entries(fields).map(([name, value]) => ({ name, value })) },
 })
 
-test('fields have the names that the parsers give them', () => {
-  expect(textFields(line('{"a":1,"b":{"c-d":"x"},"e":null}')).map(({ name, value }) => [name, value])).toEqual([
-    ['a', '1'],
-    ['b_c_d', 'x'],
-  ])
-  expect(textFields(line('level=info msg="a \\"b\\"" took=1.5ms')).map(({ name, value }) => [name, value])).toEqual([
-    ['level', 'info'],
-    ['msg', 'a "b"'],
-    ['took', '1.5ms'],
-  ])
-})
-
-test('the trace of a line', () => {
-  const id = 'a'.repeat(32)
-  expect(traceOf(line('x', { trace_id: id, span_id: 'b' }))).toEqual({ traceId: id, spanId: 'b' })
-  expect(traceOf(line(`traceparent: 00-${id}-${'c'.repeat(16)}-01`))?.spanId).toBe('c'.repeat(16))
-  const spanId = 'c'.repeat(16)
-  for (const text of [`[main] [${id}-${spanId}] ok`, `[TraceId: ${id}] [span_id=${spanId}]`])
-    expect(traceOf(line(text))).toEqual({ traceId: id, spanId })
-  expect(traceOf(line(`checksum [${id}]`))).toBeUndefined()
+test('a row has the message, the listed fields, the arrays and the metadata of its line', () => {
+  const fields = [
+    { name: 'msg', value: 'paid' },
+    { name: 'order', value: '7', isListed: true },
+  ]
+  const description = { message: 'paid', fields, unlistedMetadata: ['trace_id'] }
+  const metadata = { detected_level: 'info', trace_id: 'a', zone: 'b' }
+  const row = (text: string) => rowText({ ...line(text), metadata, description }, 'message', [])
+  const text = '{"msg":"paid","order":7,"cart":{"items":[1,2]}}'
+  expect(row(text)).toEqual({ message: 'paid', pairs: '  order=7 cart_items=[1,2] zone=b' })
+  expect(row(text.slice(0, -3))).toEqual({ message: text.slice(0, -3), pairs: '  zone=b' })
 })
 
 test('searched texts are marked in any case', () => {
@@ -82,7 +74,11 @@ test('fields do not replace the time and the text in a file', () => {
 })
 
 test('a file has the columns of the list, also those that only the text of a line has', () => {
-  const lines = [line('msg=paid order=17'), line('{"order":18,"line":3}'), line('plain')]
+  const lines = [
+    line('msg=paid order=17', { msg: 'paid', order: '17' }),
+    line('{"order":18,"line":3}', { order: '18', line: '3' }),
+    line('plain'),
+  ]
   const columns = ['order', 'line', 'absent']
   expect(fileOf(lines, 'csv', columns).replaceAll('1970-01-01T00:00:00.001Z,', '').split('\n')).toEqual([
     'time,line,order,line_extracted,absent,app',

@@ -107,7 +107,7 @@ export class LineLoader {
 
 /** Reads all lines of a query, up to `max`, and reports how many there are so far. `cut` explains why lines may be missing. */
 export async function allLines(
-  asked: LineQuestion,
+  asked: LineQuestion & { describe: boolean },
   max: number,
   progress: (count: number) => void,
   signal: AbortSignal,

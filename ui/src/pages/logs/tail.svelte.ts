@@ -46,7 +46,7 @@ export class Tail {
   #open(query: string, sinceMs: number, limit: number): void {
     // Browsers cannot set the header with the tenant when they open a websocket.
     const tenant = route.tenant || undefined
-    const params = { query, limit, start: `${Math.round(sinceMs)}000000`, tenant }
+    const params = { query, limit, start: `${Math.round(sinceMs)}000000`, tenant, describe: 'true' }
     const address = new URL(url('loki/api/v1/tail', params), location.href)
     address.protocol = address.protocol.replace('http', 'ws')
     const socket = new WebSocket(address)

@@ -113,7 +113,7 @@ export async function fetchTimeline(text: string, range: TimeRange, signal: Abor
     linesOf(phraseQuery(text), range, signal),
     orNone(tracesWith(text, range, signal), signal),
   ])
-  const ids = [...new Set([...named.flatMap((line) => traceOf(line)?.traceId.padStart(32, '0') ?? []), ...found])]
+  const ids = [...new Set([...named.flatMap((line) => traceOf(line)?.traceId ?? []), ...found])]
   const shown = ids.slice(0, TRACES_MAX)
   const traces = await Promise.all(
     shown.map(async (id) => ({
