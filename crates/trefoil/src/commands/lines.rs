@@ -1,16 +1,18 @@
 //! Log lines in responses, and how they are printed.
 
 mod compact;
+mod whole;
 
 use super::csv::LineColumns;
 use crate::args::OutputFormat;
 use crate::output;
-use crate::terminal::{Colors, local_time_text};
+use crate::terminal::Colors;
 use anyhow::{Context, Result, bail};
 use compact::CompactLayout;
 use model::{Labels, LabelsBuilder};
 use serde_json::Value;
 use std::io::IsTerminal;
+use whole::WholeLayout;
 
 /// Line of a response.
 #[derive(Debug, PartialEq, Eq, Hash, Clone)]
@@ -101,11 +103,9 @@ fn json_row(line: &Line, has_labels: bool) -> Value {
 pub struct LinePrinter {
     format: OutputFormat,
     has_labels: bool,
-    /// Width of the labels column in characters. It grows with the labels.
-    labels_width: usize,
-    colors: Colors,
-    /// Set only on a terminal, because scripts rely on every row having all labels.
+    /// Set only on a terminal, because scripts rely on getting all labels.
     compact: Option<CompactLayout>,
+    whole: WholeLayout,
     csv: LineColumns,
 }
 
@@ -120,7 +120,13 @@ impl LinePrinter {
         let is_compact = matches!(format, OutputFormat::Default) && std::io::stdout().is_terminal();
         let compact =
             is_compact.then(|| CompactLayout::new(has_labels, colors, jiff::tz::TimeZone::system()));
-        Self { format, has_labels, labels_width: 0, colors, compact, csv: LineColumns::new(has_labels) }
+        Self {
+            format,
+            has_labels,
+            compact,
+            whole: WholeLayout::new(has_labels),
+            csv: LineColumns::new(has_labels),
+        }
     }
 
     /// Prints the lines of one response.
@@ -136,19 +142,13 @@ impl LinePrinter {
             (OutputFormat::Default, Some(layout)) => {
                 layout.rows(lines).iter().for_each(|row| println!("{row}"))
             }
-            (OutputFormat::Default, None) => lines.iter().for_each(|line| self.print_whole(line)),
-        }
-    }
-
-    fn print_whole(&mut self, line: &Line) {
-        let time = self.colors.dim(&format!("{:<30}", local_time_text(line.ts_ns)));
-        if self.has_labels {
-            let labels = line.labels.to_string();
-            self.labels_width = self.labels_width.max(labels.chars().count().min(LABELS_WIDTH_MAX));
-            let padded = format!("{labels:<width$}", width = self.labels_width);
-            println!("{time} {} {}", self.colors.stream(&padded), line.shown_text());
-        } else {
-            println!("{time} {}", line.shown_text());
+            (OutputFormat::Default, None) => {
+                // Standard output has one row for each line, so that scripts can count them.
+                if let Some(common) = self.whole.share_labels(lines) {
+                    eprintln!("common labels: {common}");
+                }
+                lines.iter().for_each(|line| println!("{}", self.whole.row(line)))
+            }
         }
     }
 }

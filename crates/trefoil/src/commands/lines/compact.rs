@@ -5,9 +5,8 @@ use super::{LABELS_WIDTH_MAX, Line};
 use crate::terminal::Colors;
 use jiff::tz::TimeZone;
 use model::Labels;
-
-/// Labels that may hold the level, in the order of preference.
-const LEVEL_LABELS: [&str; 3] = ["detected_level", "level", "severity_text"];
+use model::log_fields::LEVEL_LABELS;
+use model::log_level::LogLevel;
 
 pub struct CompactLayout {
     has_labels: bool,
@@ -53,9 +52,9 @@ impl CompactLayout {
         let time = jiff::Timestamp::from_nanosecond(line.ts_ns.into()).unwrap_or_default();
         let time = time.to_zoned_datetime(self.zone.clone()).strftime("%F %T%.3f").to_string();
         let level = format!("{:<5}", level_of(line).to_uppercase());
-        let level = match level.trim_end() {
-            "ERROR" | "FATAL" | "CRITICAL" => self.colors.error(&level),
-            "WARN" | "WARNING" => self.colors.warning(&level),
+        let level = match LogLevel::of_value(level_of(line).as_bytes()) {
+            Some(LogLevel::Error | LogLevel::Critical | LogLevel::Fatal) => self.colors.error(&level),
+            Some(LogLevel::Warn) => self.colors.warning(&level),
             _ => self.colors.dim(&level),
         };
         let labels = match self.labels_width {
@@ -83,7 +82,6 @@ fn level_of(line: &Line) -> &str {
         .iter()
         .filter_map(|name| line.labels.get(name))
         .find(|level| *level != "unknown")
-        .or_else(|| data_summaries::formats::level(line.text.as_bytes()))
         .unwrap_or("-")
 }
 
