@@ -84,7 +84,7 @@ impl Line<'_> {
             "service_name" | "trace_id" | "span_id" | model::DETECTED_LEVEL => 0,
             _ if self.stream.get(name).is_some() => 2,
             _ if SENDER_PREFIXES.iter().any(|prefix| name.starts_with(prefix)) => 3,
-            _ if model::filter::is_searched(name.as_bytes(), b"") => 1,
+            _ if model::filter::is_indexed(name.as_bytes(), b"") => 1,
             _ => 3,
         });
         let labels = labels(pairs);

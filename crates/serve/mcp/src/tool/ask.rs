@@ -16,7 +16,7 @@ const STATISTIC: &str = "__statistic__";
 
 pub const TOOL: Tool = Tool {
     name: "ask",
-    description: "Runs a query. LogQL: {service_name=\"cart\"} | json | status >= 500. PromQL: sum by (job) \
+    description: "Runs a query. LogQL: {service_name=\"cart\"} | parse | status >= 500. PromQL: sum by (job) \
         (rate(http_requests_total[$__rate_interval])). TraceQL: { status = error && duration > 1s }. Returns the newest lines, traces, \
         the rows of a table, or a summary of each series.",
     parameters: &[

@@ -1,7 +1,7 @@
 //! The `search` tool: finds log lines and groups similar ones.
 //!
 //! `queries` turns the arguments into LogQL, and `groups` fetches the newest matching lines. Lines share a
-//! group if they have the same service, exception type and `message_words`. Words with digits are ignored, so
+//! group if they have the same service, level, exception type and `message_words`. Words with digits are ignored, so
 //! `order 17 failed` and `order 42 failed` fall into one group.
 
 use super::{Fields, Tool, namesakes};
@@ -11,13 +11,11 @@ use crate::call::{Call, ToolError, ToolResult};
 use crate::parameter::{END, Kind, Parameter, SINCE, START, limit, optional};
 use crate::schema::{integer, list, object, text};
 use exceptions::{Evidence, Exception};
-use model::TimeRange;
 use model::labels::GoQuoted;
-use regex::{Captures, Regex};
+use model::log_fields::{ERROR, LINES, is_named};
+use model::{DETECTED_LEVEL, LabelsRef, TimeRange};
 use serde_json::{Value, json};
-use std::borrow::Cow;
 use std::collections::HashMap;
-use std::sync::LazyLock;
 
 /// Maximum number of lines to group. The second number is the fallback if the first makes the response too large or exceeds the query line
 /// limit.
@@ -25,23 +23,6 @@ const LINES_MAX: [usize; 2] = [1000, 30];
 
 /// Words at the start of a line that decide its group.
 const WORDS_MAX: usize = 40;
-
-/// Matches the name and value of each JSON or logfmt field that describes the event, such as `msg` or `error`. Other fields only identify
-/// what was affected.
-static MESSAGE_FIELD: LazyLock<Option<Regex>> = LazyLock::new(|| {
-    let name = "(msg|message|error|err|exception|level)";
-    Regex::new(&format!(r#"(?:"{name}"\s*:\s*|(?:^|\s){name}=)("(?:[^"\\]|\\.)*"|[^\s,]*)"#)).ok()
-});
-
-/// Matches the status of an HTTP request in an access log or in a field.
-static HTTP_STATUS: LazyLock<Option<Regex>> = LazyLock::new(|| {
-    let request = r#"HTTP/[0-9.]+"? |(?:GET|HEAD|POST|PUT|PATCH|DELETE) \S+ "#;
-    Regex::new(&format!(r#"(?:{request}|[Ss]tatus(?:_code|Code)?"?\s*[:=]\s*"?)([1-5][0-9][0-9])\b"#)).ok()
-});
-
-/// Matches a run of JSON's escapes for characters outside ASCII.
-static UNICODE_ESCAPES: LazyLock<Option<Regex>> =
-    LazyLock::new(|| Regex::new(r"(?:\\u[0-9a-fA-F]{4})+").ok());
 
 pub const TOOL: Tool = Tool {
     name: "search",
@@ -184,8 +165,9 @@ pub async fn groups(
     let mut groups = HashMap::<_, Vec<&Line<'_>>>::new();
     for line in &lines {
         let exception = line.exception().map(|exception| exception.kind);
+        let words = message_words(line.shown_text());
         groups
-            .entry((line.label("service_name"), message_words(line.shown_text()), exception))
+            .entry((line.label("service_name"), line.label(DETECTED_LEVEL), words, exception))
             .or_default()
             .push(line);
     }
@@ -195,49 +177,35 @@ pub async fn groups(
     Ok((lines.len(), groups.iter().map(|group| group_json(group)).collect()))
 }
 
-/// Returns the words that decide the group of a line. If the line has a `msg` or `message` field, they come
-/// from the fields that `MESSAGE_FIELD` matches, otherwise from the whole line. An HTTP status counts as a
-/// further word.
+/// Returns the words that decide the group of a line: those of its message and its error, and the status of its request. Other fields
+/// only identify what was affected.
 fn message_words(text: &str) -> Vec<String> {
-    let mut has_message = false;
-    let mut found = Vec::new();
-    for field in MESSAGE_FIELD.iter().flat_map(|pattern| pattern.captures_iter(text)) {
-        let name = field.get(1).or_else(|| field.get(2)).map_or("", |name| name.as_str());
-        let own = words(field.get(3).map_or("", |value| value.as_str()));
-        has_message |= matches!(name, "msg" | "message") && !own.is_empty();
-        found.extend(own);
-    }
-    if !has_message {
-        found = words(text);
-    }
+    let line = logline::Line::parse(text.as_bytes());
+    let mut found = words(&line.body());
+    let is_error = |name: &str| ERROR.names(LINES).any(|known| is_named(name, known));
+    line.fields(is_error, |_, value| found.extend(words(&value.text())));
     // Lines without any word have nothing in common.
     if found.is_empty() {
         return vec![text.to_owned()];
     }
-    let status = HTTP_STATUS.as_ref().and_then(|pattern| pattern.captures(text)?.get(1));
-    found.extend(status.map(|status| status.as_str().to_owned()));
+    let status = line.request(LabelsRef::EMPTY).and_then(|request| request.status);
+    found.extend(status.map(|status| status.to_string()));
     found
 }
 
 /// Returns the words that lines with the same message have in common. Words with digits or `@` are dropped,
 /// because they are usually ids, times, amounts or addresses. In scripts without spaces, only the other
 /// characters of such a word are dropped.
-fn words(text: &str) -> Vec<String> {
-    let text = unescaped(text);
+fn words(text: &[u8]) -> Vec<String> {
+    // JSON without a message still has escapes such as `\u0412`, whose digits are not part of the text.
+    let text = logline::Value::Quoted(text).text();
+    let text = String::from_utf8_lossy(&text);
     let words = text.split(|c: char| !c.is_alphanumeric() && !matches!(c, '-' | '_' | '.' | '@'));
     let fixed = words.flat_map(|word| {
         let varies = word.chars().any(|c| c.is_ascii_digit() || c == '@');
         word.split(move |c: char| varies && !is_written_without_spaces(c))
     });
     fixed.filter(|word| !word.is_empty()).take(WORDS_MAX).map(str::to_owned).collect()
-}
-
-/// Decodes escapes such as `\u0412`, whose digits are not part of the text.
-fn unescaped(text: &str) -> Cow<'_, str> {
-    let Some(pattern) = UNICODE_ESCAPES.as_ref() else { return Cow::Borrowed(text) };
-    pattern.replace_all(text, |run: &Captures<'_>| {
-        serde_json::from_str::<String>(&format!("\"{}\"", &run[0])).unwrap_or_default()
-    })
 }
 
 /// Whether `c` is Thai, Lao, Burmese, Khmer, Japanese, Chinese or Korean, in which no space separates a
@@ -257,8 +225,10 @@ fn group_json(group: &[&Line<'_>]) -> Value {
         "last": time_text(newest.ts_ns),
         "text": newest.short_text(),
     });
-    if !newest.label("trace_id").is_empty() {
-        json["traceId"] = cut(newest.label("trace_id"), VALUE_CHARS_MAX).into();
+    let line = logline::Line::parse(newest.text.as_bytes());
+    let stored = Some(newest.label("trace_id")).filter(|id| !id.is_empty());
+    if let Some(id) = stored.or_else(|| str::from_utf8(line.trace_id()?).ok()) {
+        json["traceId"] = cut(id, VALUE_CHARS_MAX).into();
     }
     newest.with_exception(json)
 }
