@@ -36,6 +36,18 @@ fn messages_are_found_in_lines_of_all_forms() {
 }
 
 #[test]
+fn failed_requests_without_a_message_are_found_by_their_status() {
+    for line in [
+        r#"192.0.2.1 - - [30/Dec/2026:21:00:00 +0000] "GET /cart HTTP/1.1" 503 12 "-" "curl/8.5.0""#,
+        r#"{"request":"GET /cart HTTP/1.1","status":"503","request_time":"0.250"}"#,
+    ] {
+        assert_eq!(found(&[], &[line, line]), ["status 503", r#"| parse | status="503""#]);
+    }
+    let line = r#"{"msg":"pool exhausted","method":"GET","path":"/cart","status":503}"#;
+    assert_eq!(found(&[], &[line, line])[1], r#"|= "pool exhausted""#);
+}
+
+#[test]
 fn messages_that_differ_in_a_word_are_one() {
     let lines = ["anna", "ben", "carla"].map(|name| format!("there is no account for the user {name}"));
     assert_eq!(
