@@ -18,7 +18,7 @@ test('an empty server says how to send, and shows the first line without a reloa
   await page.getByRole('link', { name: 'Continue to Home' }).click()
   await page.getByRole('row', { name: /hello/ }).waitFor()
   await page.getByRole('link', { name: 'hello' }).click()
-  await page.getByText('No server spans or request metrics').waitFor()
+  await page.getByText('No server spans, request metrics or access log').waitFor()
   await page.getByRole('link', { name: 'Service logs' }).click()
   await page.getByRole('grid', { name: 'Log lines' }).getByText('my first line').waitFor()
   expect(await page.getByRole('button', { name: /Sign in|User menu/ }).count()).toBe(0)

@@ -6,13 +6,15 @@
   import type { ChartSeries } from '../../components/chartOptions'
   import ErrorBox from '../../components/ErrorBox.svelte'
   import { orDash, perSecondText } from '../../components/figures'
+  import GuideLink from '../../components/GuideLink.svelte'
   import KeyFigure from '../../components/KeyFigure.svelte'
   import Placeholder from '../../components/Placeholder.svelte'
   import { seriesColourMap } from '../../components/seriesColours'
   import { logsQuery } from '../../components/serviceLinks'
   import { niceStep } from '../../state/time'
   import { percentText, secondsText } from '../../state/units'
-  import { fetchLatencySeries, fetchRateSeries, QUANTILES, type Requests } from './requests'
+  import { DURATIONS_GUIDE } from './accessLog'
+  import { fetchLatencySeries, fetchRateSeries, hasLatency, QUANTILES, type Requests } from './requests'
 
   let { requests, routeName }: { requests: Requests; routeName: string } = $props()
 
@@ -21,7 +23,7 @@
     requests.routes.length > 0 ? fetchRateSeries(requests, routeName, signal) : undefined,
   )
   const latencies = ask((signal) =>
-    requests.routes.length > 0 ? fetchLatencySeries(requests, routeName, signal) : undefined,
+    hasLatency(requests) ? fetchLatencySeries(requests, routeName, signal) : undefined,
   )
   const logs = ask((signal) => {
     const stepS = niceStep(range, 60)
@@ -73,7 +75,18 @@
     {const p95 = $derived(quantiles[1]?.values.findLast((value) => value !== null))}
     {@render panel('Requests, whole range', orDash(total / times.length, perSecondText), times, [rate], perSecondText)}
     {@render panel('Failed requests, whole range', orDash(failures / total, percentText), times, [failed], percentText)}
-    {@render panel('Latency, latest p95', orDash(p95, secondsText), times, quantiles, secondsText)}
+    {#if hasLatency(requests)}
+      {@render panel('Latency, latest p95', orDash(p95, secondsText), times, quantiles, secondsText)}
+    {:else}
+      <div class="card advice">
+        <KeyFigure label="Latency" value="–" />
+        <span class="dim">
+          The access log has no durations with a known unit. In nginx, add <code>$request_time</code> at the end of the
+          <code>log_format</code>.
+        </span>
+        <GuideLink section={DURATIONS_GUIDE} text="Other servers" />
+      </div>
+    {/if}
   {:else if series.loading}<div class="card"><Placeholder shape="chart" /></div>{/if}
   {#if logs.data && levels.length > 0 && !routeName}
     {const { times } = $derived(logs.data.frame)}
@@ -91,6 +104,13 @@
   figure {
     display: grid;
     grid-template: auto 140px / minmax(0, 1fr);
+    padding: var(--space-3);
+  }
+  .advice {
+    display: grid;
+    place-content: start;
+    justify-items: start;
+    gap: var(--space-2);
     padding: var(--space-3);
   }
   p {

@@ -63,6 +63,8 @@
   const named = $derived(
     database && database.requests.scope.service !== service ? { name: database.requests.scope.service } : own,
   )
+  /** A service that is known by its access log has no server spans, but it may trace its calls. */
+  const hasOwnTraces = $derived(!requests.data?.accessLog || calls.data?.some(({ from }) => from === service))
   const tracesUrl = $derived.by(() => {
     const selector = database?.calls.length && database.requests.callSelector
     if (selector) return href('traces', { q: callsQuery(selector) })
@@ -89,7 +91,9 @@
     {#if sendsData}
       <a class="button" href={href('logs', { q: logsQuery(named) })}><Icon name="logs" size={14} />Service logs</a>
     {/if}
-    {#if hasTraces}<a class="button" href={tracesUrl}><Icon name="traces" size={14} />Service traces</a>{/if}
+    {#if hasTraces && hasOwnTraces}
+      <a class="button" href={tracesUrl}><Icon name="traces" size={14} />Service traces</a>
+    {/if}
     {#if sendsData}<PinButton selection={{ services: [displayNameOf(named)] }} large />{/if}
   </header>
   {#if environment || namespace}

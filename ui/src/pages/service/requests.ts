@@ -1,14 +1,17 @@
-// Rate, errors and latency of a service: from its spans, or from metrics if there are no spans or too many.
+// Rate, errors and latency of a service: from its spans, from metrics if there are no spans or too many, or else from
+// its access log.
 
 import { asApiError } from '../../api/client'
 import type { Scope } from '../../api/findings'
 import { server } from '../../api/info.svelte'
+import { fetchLogSeries } from '../../api/loki'
 import { fetchSeries, fetchValues, type InstantValue } from '../../api/prometheus'
 import type { Frame } from '../../api/series'
 import { fetchSpanSeries, fetchSpanValues } from '../../api/tempo'
 import { REQUESTS, spansQuery } from '../../components/serviceLinks'
 import { escapedRegex, quoted } from '../../language/tokens'
 import { niceStep, type TimeRange } from '../../state/time'
+import { FAILED, fetchLoggedLatencies, fetchLoggedRates, routeLines, type AccessLog } from './accessLog'
 import { quantileOf } from './buckets'
 
 export const QUANTILES = [0.5, 0.95, 0.99]
@@ -89,8 +92,10 @@ export interface Route {
 
 export interface Requests {
   scope: Scope
-  /** The metrics that were read; undefined if the spans were. */
+  /** The metrics that were read; undefined if the spans or the access log were. */
   family: Family | undefined
+  /** Set if the requests were counted from log lines. */
+  accessLog?: AccessLog
   /** The TraceQL condition on the spans of its callers, if the service is a database or a queue. */
   callSelector?: string
   /** Whether the service sends spans. */
@@ -102,6 +107,9 @@ export interface Requests {
 /** TraceQL for the client spans of `callSelector` that meet `conditions`. */
 export const callsQuery = (callSelector: string, ...conditions: string[]): string =>
   `{ ${[`(${callSelector})`, 'kind != server', 'kind != consumer', ...conditions].filter(Boolean).join(' && ')} }`
+
+/** Only an access log can lack durations. */
+export const hasLatency = ({ routes, accessLog }: Requests): boolean => routes.length > 0 && accessLog?.timedShare !== 0
 
 export const lengthS = ({ startMs, endMs }: TimeRange): number => Math.ceil((endMs - startMs) / 1000)
 
@@ -151,6 +159,16 @@ function metricQueries(family: Family, service: string, condition: string, by: s
   return {
     rates: [`histogram_count(${all})`, `histogram_count(${failed})`],
     latency: QUANTILES.map((p) => `label_replace(histogram_quantile(${p}, ${all}), "p", "${p}", "", "")`).join(' or '),
+  }
+}
+
+/** LogQL. The quantiles have the label `p`, and leave out the lines without a duration. */
+function lineQueries(lines: string, windowS: number): Queries {
+  const durations = `${lines} | unwrap duration_s | __error__="" [${windowS}s]`
+  const quantile = (p: number) => `label_replace(quantile_over_time(${p}, ${durations}) by (), "p", "${p}", "p", ".*")`
+  return {
+    rates: [`sum(rate(${lines} [${windowS}s]))`, `sum(rate(${lines} | ${FAILED} [${windowS}s]))`],
+    latency: QUANTILES.map(quantile).join(' or '),
   }
 }
 
@@ -219,14 +237,17 @@ export async function fetchRequests(scope: Scope, signal: AbortSignal): Promise<
     if (counted.length > 0) return { scope, family, hasSpans: family === SPAN_METRICS, routes: counted }
   }
   if (failure) throw failure
-  return { scope, family: undefined, hasSpans: false, routes: [] }
+  const none = { scope, family: undefined, hasSpans: false, routes: [] }
+  const logged = await fetchLoggedRates(scope, signal)
+  return logged ? { ...none, accessLog: logged.accessLog, routes: routesOf('name', [logged.all, logged.failed]) } : none
 }
 
 /** The latencies of each route over the range, in seconds and in the order of QUANTILES. */
 export async function fetchRouteLatencies(
-  { scope: { service, range }, family, callSelector }: Requests,
+  { scope: { service, range }, family, accessLog, callSelector }: Requests,
   signal: AbortSignal,
 ): Promise<Map<string, (number | undefined)[]>> {
+  if (accessLog) return fetchLoggedLatencies(accessLog, QUANTILES, range, signal)
   const field = callSelector ? CALLER : 'name'
   const values = await (family
     ? fetchValues(metricQueries(family, service, '', family.route, lengthS(range)).latency, range.endMs, { signal })
@@ -240,14 +261,19 @@ export async function fetchRouteLatencies(
 }
 
 /** The queries of the charts, of one route or, if `route` is empty, of all. */
-function chartQueries({ scope: { service }, family, callSelector }: Requests, route: string): Queries {
+function chartQueries({ scope, family, accessLog, callSelector }: Requests, route: string): Queries {
+  const { service, range } = scope
+  if (accessLog) return lineQueries(route ? routeLines(accessLog, route) : accessLog.lines, niceStep(range, POINTS))
   return family
     ? metricQueries(family, service, route && `${family.route}=${quoted(route)}`, '')
     : spanQueries(service, route && `name = ${JSON.stringify(route)}`, '', callSelector)
 }
 
-const fetchFrame = ({ scope: { range }, family }: Requests, query: string, signal: AbortSignal): Promise<Frame> =>
-  (family ? fetchSeries : fetchSpanSeries)(query, range, niceStep(range, POINTS), { signal })
+async function fetchFrame({ scope, family, accessLog }: Requests, query: string, signal: AbortSignal): Promise<Frame> {
+  const stepS = niceStep(scope.range, POINTS)
+  if (accessLog) return (await fetchLogSeries(query, scope.range, stepS * 1000, { signal })).frame
+  return (family ? fetchSeries : fetchSpanSeries)(query, scope.range, stepS, { signal })
+}
 
 export interface RateSeries {
   /** Unix seconds. */
