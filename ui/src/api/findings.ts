@@ -95,6 +95,8 @@ export interface NamedService {
 export interface ServiceSummary extends NamedService {
   /** Whether its requests were counted from spans. */
   hasSpans?: boolean
+  /** LogQL for the lines behind `failedShare` and `errorLineShare`, if its requests were counted from its logs. */
+  accessLog?: { failedRequests: string; errorLines: string }
   requestsPerSecond: Trend
   failedShare: Trend
   p95Seconds: Trend

@@ -22,6 +22,7 @@ import {
   REQUESTS,
   requestsUrl,
   serviceUrl,
+  slowLinesUrl,
   spansQuery,
 } from './serviceLinks'
 
@@ -110,6 +111,7 @@ function serviceActions(finding: Finding, summary: ServiceSummary, range: TimeRa
     )
     return {
       errorLogs,
+      logs: summary.accessLog !== undefined && link('Slow requests', slowLinesUrl(summary)),
       traces: hasSpans && link('Slow traces', requestsUrl(summary, `duration > ${limitS}s`)),
       compare: hasSpans && { text: 'Compare slow spans', url: href('traces', { ...spanComparison, box }) },
     }

@@ -1,6 +1,6 @@
 // Queries and addresses for the data of one service.
 
-import type { NamedService } from '../api/findings'
+import type { NamedService, ServiceSummary } from '../api/findings'
 import { ENVIRONMENT } from '../api/semconv'
 import { escapedRegex, quoted } from '../language/tokens'
 import { href, route } from '../state/route.svelte'
@@ -57,14 +57,17 @@ export function peerCondition(name: string): string {
 
 export const logsQuery = (service: Service): string =>
   named(service).selectors?.lines ?? `{service_name=${quoted(named(service).name)}}`
-export const errorLogsQuery = (service: Service): string =>
-  `${logsQuery(service)} | detected_level=~"error|critical|fatal"`
+export const errorLogsQuery = (service: ServiceSummary): string =>
+  service.accessLog?.errorLines ?? `${logsQuery(service)} | detected_level=~"error|critical|fatal"`
 
 export const serviceUrl = (service: Service): string =>
   href('service', { name: named(service).name, ...filtersOf(service) })
 export const peerUrl = (name: string): string => href('traces', { q: `{ ${peerCondition(name)} }` })
 export const requestsUrl = (service: Service, ...conditions: string[]): string =>
   href('traces', { q: spansQuery(service, REQUESTS, ...conditions) })
+/** Address of the lines of an access log, the slowest request first. */
+export const slowLinesUrl = (service: Service): string =>
+  href('logs', { q: `${logsQuery(service)} | parse | sort by (duration_s desc)` })
 
 /** Address of the traces with a call, or of those in which it failed. */
 export function callUrl({ from, to, kind, peer = to, selector, hasMessages }: Call, isFailed: boolean): string {

@@ -12,7 +12,7 @@
   } from '../../api/findings'
   import { server } from '../../api/info.svelte'
   import { orDash, perSecondText } from '../../components/figures'
-  import { errorLogsQuery, logsQuery, requestsUrl, serviceUrl } from '../../components/serviceLinks'
+  import { errorLogsQuery, logsQuery, requestsUrl, serviceUrl, slowLinesUrl } from '../../components/serviceLinks'
   import Spark from '../../components/Spark.svelte'
   import { href } from '../../state/route.svelte'
   import { percentText, secondsText } from '../../state/units'
@@ -27,7 +27,7 @@
   }
   let { report, wanted = $bindable() }: Props = $props()
 
-  type Figure = Exclude<keyof ServiceSummary, keyof NamedService | 'hasSpans'>
+  type Figure = Exclude<keyof ServiceSummary, keyof NamedService | 'hasSpans' | 'accessLog'>
   interface Column {
     key: Figure
     title: string
@@ -41,31 +41,43 @@
   /** Widths of the table in pixels from which it has room for all columns, for the charts of requests, and for all charts. */
   const [COLUMNS_PX, SOME_SPARKS_PX, ALL_SPARKS_PX] = [480, 600, 1000]
 
-  const spansUrl = (service: NamedService, condition = '') =>
-    server.start?.newestNs.traces ? requestsUrl(service, condition) : serviceUrl(service)
+  /** The spans of its requests. The page of the service shows the requests of any other source. */
+  const spansUrl = (service: ServiceSummary, condition = '') =>
+    server.start?.newestNs.traces && service.hasSpans ? requestsUrl(service, condition) : serviceUrl(service)
+  const linesUrl = (service: ServiceSummary) => href('logs', { q: logsQuery(service) })
   const [REQUESTS, LOGS] = ['requestsPerSecond', 'linesPerSecond'] as const
   const COLUMNS: Column[] = [
-    { key: REQUESTS, title: 'Requests', signal: REQUESTS, format: perSecondText, url: (one) => spansUrl(one) },
+    {
+      key: REQUESTS,
+      title: 'Requests',
+      signal: REQUESTS,
+      format: perSecondText,
+      url: (one) => (one.accessLog ? linesUrl(one) : spansUrl(one)),
+    },
     {
       key: 'failedShare',
       title: 'Failed',
       signal: REQUESTS,
       format: percentText,
-      url: (one) => spansUrl(one, 'status = error'),
+      url: (one) =>
+        one.accessLog ? href('logs', { q: one.accessLog.failedRequests }) : spansUrl(one, 'status = error'),
     },
     {
       key: 'p95Seconds',
       title: 'p95',
       signal: REQUESTS,
       format: secondsText,
-      url: (one) => spansUrl(one, `duration > ${(0.8 * (one.p95Seconds.recent ?? 0)).toFixed(3)}s`),
+      url: (one) =>
+        one.accessLog && hasData(one.p95Seconds)
+          ? slowLinesUrl(one)
+          : spansUrl(one, `duration > ${(0.8 * (one.p95Seconds.recent ?? 0)).toFixed(3)}s`),
     },
     {
       key: LOGS,
       title: 'Logs',
       signal: LOGS,
       format: perSecondText,
-      url: (one) => href('logs', { q: logsQuery(one) }),
+      url: linesUrl,
     },
     {
       key: 'errorLineShare',
