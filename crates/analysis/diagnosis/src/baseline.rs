@@ -76,7 +76,7 @@ impl<'a> Baseline<'a> {
         self.0.iter().filter(|day| !day.observations.has_only_volumes).filter_map(|day| {
             let node =
                 Some(&day.nodes[day.node_id(&message.service)?]).filter(|node| !node.lines.is_empty())?;
-            let all = if message.level == Level::Error { &node.error_lines } else { &node.lines };
+            let all = if message.level == Level::Error { &node.error_messages } else { &node.lines };
             let errors = day
                 .observations
                 .messages

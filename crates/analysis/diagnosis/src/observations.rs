@@ -234,6 +234,8 @@ pub struct LogVolume {
     pub service: Name,
     pub lines: Series,
     pub errors: Series,
+    /// The part of `errors` that only records requests whose failures are counted as such. It may be empty.
+    pub failed_requests: Series,
 }
 
 /// Severity of a [`Message`].

@@ -87,7 +87,10 @@ pub struct Node {
     /// The p95 duration. Only aggregates provide it.
     pub p95_seconds: Series,
     pub lines: Series,
+    /// The lines with an error level, which a query for them finds.
     pub error_lines: Series,
+    /// The same without the lines of an access log, so that a failed request counts only once.
+    pub error_messages: Series,
     /// Indexes of edges.
     pub incoming: Vec<usize>,
     pub outgoing: Vec<usize>,
@@ -219,6 +222,11 @@ impl<'a> System<'a> {
             let Some(id) = self.add_node(&volume.service) else { continue };
             accumulate(&mut self.nodes[id].lines, &volume.lines, &self.timeline);
             accumulate(&mut self.nodes[id].error_lines, &volume.errors, &self.timeline);
+            let mut messages = volume.errors.clone();
+            for (count, failed) in messages.iter_mut().zip(&volume.failed_requests) {
+                *count = (*count - failed).max(0.0);
+            }
+            accumulate(&mut self.nodes[id].error_messages, &messages, &self.timeline);
         }
         let measured = observations.measures.iter().map(owner_of);
         for name in observations.messages.iter().map(|message| &message.service).chain(measured) {
@@ -236,7 +244,7 @@ impl<'a> System<'a> {
         self.busiest = largest(counts).map(|(counts, _)| counts.clone()).unwrap_or_default();
         let first_line = first_step(&whole.lines);
         let has_requests = self.nodes.iter().any(|node| node.is_instrumented() && !node.lines.is_empty());
-        let is_chatty = |node: &Node| 2.0 * node.error_lines.iter().sum::<f64>() < node.lines.iter().sum();
+        let is_chatty = |node: &Node| 2.0 * node.error_messages.iter().sum::<f64>() < node.lines.iter().sum();
         let has_steady_logs =
             has_requests || self.nodes.iter().any(|node| node.role == Role::Service && is_chatty(node));
         self.nodes[WHOLE] = whole;

@@ -10,7 +10,7 @@ pub struct Expression {
 }
 
 /// Compiles `text`, which is a constant. An invalid one fails the tests.
-pub fn compile(text: &str) -> Option<Regex> {
+fn compile(text: &str) -> Option<Regex> {
     let compiled = RegexBuilder::new(text).unicode(false).build();
     debug_assert!(compiled.is_ok(), "{compiled:?}");
     compiled.ok()

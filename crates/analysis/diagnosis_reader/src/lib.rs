@@ -38,7 +38,7 @@ use overview::Budget;
 use std::sync::Arc;
 use tokio::time::Instant;
 
-pub use logs::{access_log_expressions, queries_of_line};
+pub use logs::queries_of_line;
 
 /// Minutes that are read before the same time on an earlier day. Log volumes are read for longer, so that
 /// they cover the whole grid of a one-hour diagnosis.

@@ -29,6 +29,7 @@ use diagnosis::observations::{Level, Message, Name};
 use diagnosis::signs::is_failure;
 use directory::Directory;
 use levels::Reads;
+use logline::Unit;
 use messages::MessageGroup;
 use model::LabelsRef;
 use sample::Lines;
@@ -36,7 +37,6 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use streams::LineStreams;
 
-pub use access::expressions as access_log_expressions;
 pub use meaning::{of_exception as message_of_exception, without_values};
 
 /// The result of the first pass over the logs, which runs concurrently with the reads of other signals.
@@ -81,6 +81,7 @@ impl Logs {
         observations.logs = counts::volumes(&counts);
         let directory = Arc::new(Directory::read(context, inventory, observations).await?);
         let reads = Reads { context, streams: &streams_of(inventory), counts: &counts, share };
+        let plain_errors = traffic::plain_errors(&levels);
         let found = traffic::read(&reads, levels, traffic::candidates(observations), directory.clone()).await;
         let mut found = context.optional("The requests in logs", found)?.unwrap_or_default();
         let requesting: BTreeSet<Name> = found.keys().cloned().collect();
@@ -93,6 +94,9 @@ impl Logs {
         let counted = found.values_mut().flat_map(|own| std::mem::take(&mut own.instances));
         crate::requests::join_instances(&mut observations.instances, counted.collect());
         traffic::replace(&mut observations.aggregates, &requesting, found);
+        let mut measured = traffic::measured(observations);
+        measured.extend(requesting.iter().cloned());
+        traffic::set_failed_requests(&mut observations.logs, plain_errors, &measured);
 
         // The pattern of an access log changes with the status, which would look like a line that has vanished.
         groups.retain(|group| !group.is_access_log || !requesting.contains(&group.message.service));
@@ -115,7 +119,7 @@ impl Logs {
             .iter()
             .filter(|one| one.level != Level::Info || is_failure(&one.text) || is_late(&one.count));
         let unusual = unusual.map(|one| one.service.clone()).collect();
-        Ok(earlier::Demand { scope: inventory.scope.clone(), directory, requesting, unusual })
+        Ok(earlier::Demand { scope: inventory.scope.clone(), directory, requesting, measured, unusual })
     }
 }
 
@@ -124,12 +128,12 @@ pub fn queries_of_line(body: &[u8], metadata: LabelsRef<'_>) -> Vec<String> {
     const SELECTOR: &str = r#"{service_name="a"}"#;
     let request = access::AccessLine::parse(body, metadata);
     let text = String::from_utf8_lossy(body);
-    let outcome = request.as_ref().map(|one| one.outcome);
-    let filters = meaning::Meaning::of_line(&text, metadata, Level::Error, outcome).filters;
+    let filters = meaning::Meaning::of_line(&text, metadata, Level::Error, request.as_ref()).filters;
     let mut queries = Vec::from_iter(filters.map(|filters| format!("{SELECTOR}{filters}")));
     if let Some(access::AccessLine { layout, route, duration, .. }) = request {
         queries.extend(layout.failures_query(SELECTOR, &access::route::shortened(&route, 2)));
-        queries.extend(duration.map(|_| layout.durations_query(SELECTOR, &route, layout.unit)));
+        let unit = layout.unit.unwrap_or(Unit::Milliseconds);
+        queries.extend(duration.map(|_| layout.durations_query(SELECTOR, &route, unit)));
     }
     queries
 }

@@ -65,7 +65,7 @@ pub fn detect(system: &System<'_>, baseline: &Baseline<'_>, symptoms: &mut Vec<S
         }));
     }
     for (id, node) in system.services() {
-        let mut errors = node.error_lines.clone();
+        let mut errors = node.error_messages.clone();
         // Client errors are not the service's fault, so they are subtracted from its total.
         let excused = client_errors.get(&id).into_iter().flatten();
         errors.iter_mut().zip(excused).for_each(|(count, excused)| *count = (*count - excused).max(0.0));
@@ -207,7 +207,7 @@ fn episodes(system: &System<'_>, node: usize, counts: &[f64]) -> Vec<Episode> {
     let all = 0..timeline.steps;
     let signals = [&node.lines, &node.requests.count];
     let is_quiet = matches!(node.role, Role::Database | Role::Resolver)
-        || total(&node.error_lines, &all).max(total(counts, &all))
+        || total(&node.error_messages, &all).max(total(counts, &all))
             >= QUIET_ERROR_SHARE_MIN * total(&node.lines, &all)
             && !node.is_instrumented();
     let own = signals.into_iter().filter(|series| !series.is_empty()).map(|series| first_step(series)).min();

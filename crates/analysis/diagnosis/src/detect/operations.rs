@@ -164,7 +164,7 @@ fn describe(
     let timeline = &system.timeline;
     let node = system.node_id(service).filter(|_| usual <= USUAL_SHARE_MAX)?;
     // If an operation vanishes together with a similar number of error logs, it was only handling those errors.
-    let (errors_before, errors) = episode.rates(&system.nodes[node].error_lines);
+    let (errors_before, errors) = episode.rates(&system.nodes[node].error_messages);
     let events = episode.excess(missing, counts);
     let is_improvement =
         2.0 * errors < errors_before && (errors_before - errors) * episode.steps.len() as f64 >= events / 3.0;

@@ -200,7 +200,7 @@ fn a_zone_is_named_if_all_its_hosts_are_slow() {
 }
 
 fn lines(service: &str, lines: Series) -> LogVolume {
-    LogVolume { service: service.into(), lines, errors: Vec::new() }
+    LogVolume { service: service.into(), lines, ..LogVolume::default() }
 }
 
 #[test]

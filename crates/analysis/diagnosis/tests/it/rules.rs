@@ -42,7 +42,7 @@ fn logging(patterns: &[(&str, f64, f64)]) -> Vec<Finding> {
             requests: vec![requests("shop", vec![20.0; STEPS])],
             calls: Vec::new(),
         }),
-        logs: vec![LogVolume { service: "shop".into(), lines, errors: Vec::new() }],
+        logs: vec![LogVolume { service: "shop".into(), lines, ..LogVolume::default() }],
         messages: patterns.iter().map(message).collect(),
         ..nothing()
     };
@@ -422,7 +422,7 @@ fn a_schema_in_the_service_graph_leads_to_its_server_also_on_the_day_before() {
         today.logs.push(LogVolume {
             service: "postgres".into(),
             lines: vec![1.0; STEPS],
-            errors: Vec::new(),
+            ..LogVolume::default()
         });
         let findings = after(Observations { aggregates: graph(STEPS), ..nothing() }, today);
         assert_eq!(heads(&findings), [("postgres", Kind::Latency, Section::Now)], "{onset}");

@@ -54,11 +54,12 @@ fn host_cpu(host: &str, values: Series) -> Measure {
 /// Observations in which the services `logging` write 40 lines in each step.
 pub fn system(logging: &[&str], requests: Vec<Requests>, messages: Vec<Message>) -> Observations {
     let steady =
-        |name: &&str| LogVolume { service: (*name).into(), lines: vec![40.0; STEPS], errors: Vec::new() };
+        |name: &&str| LogVolume { service: (*name).into(), lines: vec![40.0; STEPS], ..LogVolume::default() };
     let of_message = |one: &Message| LogVolume {
         service: one.service.clone(),
         lines: one.count.clone(),
         errors: if one.level == Level::Error { one.count.clone() } else { Vec::new() },
+        ..LogVolume::default()
     };
     Observations {
         logs: logging.iter().map(steady).chain(messages.iter().map(of_message)).collect(),
@@ -80,7 +81,7 @@ fn silence_counts_as_no_errors_unless_the_service_is_new() {
     observations.logs.push(LogVolume {
         service: "backup".into(),
         lines: from_onset(200.0),
-        errors: Vec::new(),
+        ..LogVolume::default()
     });
     assert!(findings(&observations).is_empty());
 }
@@ -320,7 +321,7 @@ fn a_proxy_that_was_just_reloaded_is_blamed_for_its_refused_connections() {
 fn far_fewer_lines_are_worth_a_look_where_requests_are_not_counted() {
     let found = |after| {
         let volume =
-            LogVolume { service: "worker".into(), lines: jump(40.0, ONSET, after), errors: Vec::new() };
+            LogVolume { service: "worker".into(), lines: jump(40.0, ONSET, after), ..LogVolume::default() };
         findings(&Observations { logs: vec![volume], ..nothing() })
     };
     assert_eq!(heads(&found(8.0)), [("worker", Kind::TrafficDrop, WorthALook)]);

@@ -1,88 +1,60 @@
-//! Recognises the log line of a request, and writes the LogQL that finds such lines.
+//! Reads the request of a log line, and writes the LogQL that finds such lines.
 
 mod fields;
 pub mod route;
-mod text;
 
+use fields::Fields;
+use logline::{Certainty, Duration, Format, GRPC_FAILURES, LevelReader, LevelSource, Line, Request, Unit};
+use model::LabelsRef;
 use model::labels::GoQuoted;
-use model::{LabelsRef, colours};
-
-pub use text::expressions;
+use model::log_level::LogLevel;
 
 /// Longest line that is parsed. Longer ones are dumps and stack traces.
 const LINE_BYTES_MAX: usize = 16 << 10;
+/// Longest name of a method of gRPC.
+const GRPC_METHOD_BYTES_MAX: usize = 64;
+/// The field in which `| parse` gives the duration of a request if its unit is known.
+const SECONDS_LABEL: &str = "duration_s";
 
-/// How certain it is that a line describes a request served by the service that logged it. For each service,
-/// only the most certain kind of line is counted.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Certainty {
-    /// A proxy forwarded the request to another service. A gateway logs only such requests, whereas a sidecar
-    /// also logs inbound ones.
-    Outbound,
-    /// The line has a duration, and no status.
-    Duration,
-    /// The line has a status and a duration, but neither a method nor a path.
-    Status,
-    #[default]
-    Request,
-}
-
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Outcome {
-    #[default]
     Success,
     ClientError,
     Failure,
 }
 
-impl Outcome {
-    fn of_status(status: u16) -> Self {
-        match status {
-            500.. => Self::Failure,
-            // Envoy logs status 0 if the client disconnected.
-            0 | 400.. => Self::ClientError,
-            _ => Self::Success,
-        }
-    }
+/// A prefilter that matches all failed requests of a layout and few other lines.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct FailureSign {
+    /// The metadata to test; `None` for the line itself.
+    pub label: Option<String>,
+    pub expression: String,
 }
 
-/// The unit of a duration.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
-pub enum Unit {
-    /// Number of units in a second.
-    PerSecond(u32),
-    /// The value names its unit, as in `1.5ms`. It is read as seconds.
-    Written,
-    /// Neither the value nor its name has a unit.
-    #[default]
-    Unknown,
-}
-
-pub const SECONDS: Unit = Unit::PerSecond(1);
-pub const MILLISECONDS: Unit = Unit::PerSecond(1_000);
-const MICROSECONDS: Unit = Unit::PerSecond(1_000_000);
-pub const NANOSECONDS: Unit = Unit::PerSecond(1_000_000_000);
-
-/// Describes how a query extracts the status, the duration and the path from a line.
+/// The labels under which a query finds the parts of a request behind `| parse`. Those that the line lacks are empty.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Layout {
-    /// LogQL stages that parse the line or extract its plain text.
-    stages: String,
-    /// The text format of the line; `None` if the values are read from labels.
-    format: Option<&'static text::Format>,
     status_label: String,
-    /// Regular expression for the values of that label that mean a failure.
-    failures: &'static str,
+    /// Whether that label has a code of gRPC instead of a status of HTTP.
+    is_grpc: bool,
     duration_label: String,
+    /// Whether the values of that label name their unit, as `1.5ms` does.
+    has_written_unit: bool,
     path_label: String,
-    pub unit: Unit,
+    /// Whether the label `route` has the route, so that no expression for paths is needed.
+    has_route: bool,
+    /// The unit of the durations, if anything tells it.
+    pub unit: Option<Unit>,
+    pub failure_sign: Option<FailureSign>,
 }
 
 /// A request, as its log line describes it.
-#[derive(Clone, Debug, Default, PartialEq)]
+#[derive(Clone, Debug, PartialEq)]
 pub struct AccessLine {
     pub certainty: Certainty,
     pub outcome: Outcome,
+    /// Whether the line only records the request: its level is that of its status, and it gives no reason for a failure.
+    pub is_plain: bool,
     /// In the unit of the layout.
     pub duration: Option<f64>,
     /// Method and path, with ids replaced by a placeholder. It may be empty.
@@ -95,99 +67,110 @@ pub struct AccessLine {
 impl AccessLine {
     /// Returns `None` if the line describes no request.
     pub fn parse(body: &[u8], metadata: LabelsRef<'_>) -> Option<Self> {
-        let body = Some(body).filter(|body| body.len() <= LINE_BYTES_MAX)?;
-        let of_text = if body.starts_with(b"{") { None } else { Self::of_text(body, String::new()) };
-        of_text.or_else(|| fields::parse(body, metadata))
-    }
-
-    /// Parses a text line. `stages` are the LogQL stages that turn the stored line into this text.
-    fn of_text(body: &[u8], mut stages: String) -> Option<Self> {
-        let plain = colours::remove(body);
-        let mut line = text::parse(&plain)?;
-        if plain.len() < body.len() {
-            // Line filters see the colour codes unless a `line_format` precedes them.
-            stages.push_str(r#" | decolorize | line_format "{{__line__}}""#);
+        if body.len() > LINE_BYTES_MAX {
+            return None;
         }
-        line.layout.stages = stages;
-        Some(line)
+        let line = Line::parse(body);
+        let request = line.request(metadata)?;
+        let fields = Fields::of(&line, metadata, &request.route());
+        let outcome = match request.outcome() {
+            LogLevel::Error => Outcome::Failure,
+            LogLevel::Warn => Outcome::ClientError,
+            _ => Outcome::Success,
+        };
+        let has_level_of_status =
+            LevelReader::standard().read(body).is_some_and(|found| found.source == LevelSource::Status);
+        // Gin writes the error below the line of its request.
+        let has_further_lines =
+            matches!(line.format(), Format::Access(_)) && body.trim_ascii().contains(&b'\n');
+        let has_reason = outcome == Outcome::Failure && (fields.has_error || has_further_lines);
+        let duration = request.latency().map(|own| if fields.has_seconds { in_seconds(own) } else { own });
+        Some(Self {
+            certainty: request.certainty,
+            outcome,
+            is_plain: has_level_of_status && !has_reason,
+            duration: duration.map(|own| own.number),
+            route: operation(&request),
+            upstream: [&request.upstream, &request.address]
+                .map(|name| String::from_utf8_lossy(name).into_owned()),
+            layout: Layout::new(fields, duration.and_then(|own| own.unit), body),
+        })
     }
 }
 
-/// The seconds of a duration such as `1.5ms` or `1m30s`.
-fn written_seconds(text: &str) -> Option<f64> {
-    let ns = query_shared::go::parse_duration_ns(text).ok().filter(|ns| *ns >= 0)?;
-    Some(ns as f64 / 1e9)
+fn in_seconds(duration: Duration) -> Duration {
+    duration.seconds().map_or(duration, |number| Duration { number, unit: Some(Unit::Seconds) })
 }
 
-/// Returns false for status 101 (Switching Protocols): its duration is the lifetime of a connection, not a
-/// latency.
-fn is_timed(status: Option<u16>) -> bool {
-    status != Some(101)
+/// The method and the route of `request`, or its method of gRPC. It is empty without a route.
+fn operation(request: &Request<'_>) -> String {
+    let route = request.route();
+    let route = String::from_utf8_lossy(&route);
+    if !request.grpc_code.is_empty() {
+        exceptions::cut(&route, GRPC_METHOD_BYTES_MAX).to_owned()
+    } else if route.is_empty() || request.method.is_empty() {
+        route.into_owned()
+    } else {
+        format!("{} {route}", String::from_utf8_lossy(&request.method))
+    }
 }
 
-/// Whether a proxy's name for its upstream says that the request leaves the service.
-fn is_outbound(upstream: &str) -> bool {
-    upstream.starts_with("outbound|") || matches!(upstream, "PassthroughCluster" | "BlackHoleCluster")
+/// A regular expression for the statuses that mean a failure.
+fn failures(is_grpc: bool) -> String {
+    if is_grpc { String::from_utf8_lossy(&GRPC_FAILURES.join(&b'|')).into_owned() } else { "5..".to_owned() }
 }
 
 impl Layout {
-    /// Returns a LogQL query for the lines of `route`, or of all routes if `route` is empty.
-    fn lines(&self, selector: &str, route: &str) -> String {
-        let filter = match route::expression(route) {
-            Some(path) if self.format.is_some() => {
-                format!(" |~ {}", GoQuoted(&format!(r#"([ "=]|//[^/ ]+){path}([ ?"]|$)"#)))
-            }
-            Some(path) if !self.path_label.is_empty() => {
-                format!(" | {}=~{}", self.path_label, GoQuoted(&format!(".*{path}([ ?].*)?")))
-            }
-            _ => String::new(),
-        };
-        format!("{selector}{}{filter}", self.stages)
-    }
-
-    /// A query for the lines of failed requests, if the layout has a status.
-    pub fn failures_query(&self, selector: &str, route: &str) -> Option<String> {
-        let lines = self.lines(selector, route);
-        match self.format {
-            Some(format) => Some(format!("{lines} |~ `{}`", format.failure)),
-            None if self.status_label.is_empty() => None,
-            None => Some(format!("{lines} | {}=~{}", self.status_label, GoQuoted(self.failures))),
+    fn new(fields: Fields, unit: Option<Unit>, body: &[u8]) -> Self {
+        let is_grpc = fields.status.is_none() && fields.grpc_code.is_some();
+        let has_route = fields.has_route && fields.grpc_code.is_none();
+        let status = fields.status.or(fields.grpc_code);
+        let failure_sign = status.as_ref().map(|status| status.sign(&failures(is_grpc), body));
+        let duration = fields.duration.filter(|_| !fields.has_seconds);
+        let has_written_unit = duration.as_ref().is_some_and(|own| own.value.parse::<f64>().is_err());
+        Self {
+            status_label: status.map(|own| own.label).unwrap_or_default(),
+            is_grpc,
+            duration_label: duration.map_or_else(|| SECONDS_LABEL.to_owned(), |own| own.label),
+            has_written_unit,
+            path_label: fields.route.or(fields.path).map(|own| own.label).unwrap_or_default(),
+            has_route,
+            unit,
+            failure_sign,
         }
     }
 
-    /// Returns a query for the lines of requests with a 4xx status, if the layout has an HTTP status.
-    pub fn rejections_query(&self, selector: &str, route: &str) -> Option<String> {
-        let query = self.failures_query(selector, route)?;
-        // Turn the query for failures into one for rejections, by replacing its last pattern for 5xx.
-        let (before, after) = query.rsplit_once(if self.format.is_some() { r"5\d\d" } else { "5.." })?;
-        Some(format!("{before}4[0-9][0-9]{after}"))
+    /// Returns a LogQL query for the lines of the route in `operation`, or of all routes if it has none.
+    fn lines(&self, selector: &str, operation: &str) -> String {
+        let filter = match operation.find('/').map(|start| &operation[start..]) {
+            Some(own) if self.has_route => route::filter(own),
+            Some(own) if !self.path_label.is_empty() => route::path_filter(&self.path_label, own),
+            _ => String::new(),
+        };
+        format!("{selector} | parse{filter}")
     }
 
-    /// Returns a prefilter that matches all failed requests and few others: the metadata label to test
-    /// (`None` for the line itself) and a regular expression. Returns `None` if the layout has no status.
-    pub fn sign_of_failure(&self) -> Option<(Option<String>, String)> {
-        let name = self.status_label.rsplit('_').next()?;
-        Some(match self.format {
-            Some(format) if self.stages.is_empty() => (None, format.failure.to_owned()),
-            Some(_) => (None, r"[ m=:]5\d\d\b".to_owned()),
-            None if name.is_empty() => return None,
-            None if self.stages.is_empty() => (Some(self.status_label.clone()), self.failures.to_owned()),
-            None => (None, format!(r#"{}[\\" ]*[=:][\\" ]*({})"#, regex::escape(name), self.failures)),
-        })
+    fn status_query(&self, selector: &str, operation: &str, statuses: &str) -> Option<String> {
+        let label = Some(&self.status_label).filter(|label| !label.is_empty())?;
+        Some(format!("{} | {label}=~{}", self.lines(selector, operation), GoQuoted(statuses)))
+    }
+
+    /// A query for the lines of failed requests, if the layout has a status.
+    pub fn failures_query(&self, selector: &str, operation: &str) -> Option<String> {
+        self.status_query(selector, operation, &failures(self.is_grpc))
+    }
+
+    /// Returns a query for the lines of requests with a 4xx status, if the layout has an HTTP status.
+    pub fn rejections_query(&self, selector: &str, operation: &str) -> Option<String> {
+        self.status_query(selector, operation, "4..").filter(|_| !self.is_grpc)
     }
 
     /// A query for the mean duration in seconds. `unit` replaces that of the layout, which may be unknown.
-    pub fn durations_query(&self, selector: &str, route: &str, unit: Unit) -> String {
-        let lines = self.lines(selector, route);
-        let (lines, label) = match self.format {
-            Some(format) => (format!("{lines} | regexp `{}`", format.duration_expression()), text::DURATION),
-            None => (lines, self.duration_label.as_str()),
-        };
-        let (value, divisor) = match unit {
-            Unit::Written => (format!("duration({label})"), String::new()),
-            Unit::PerSecond(count @ 2..) => (label.to_owned(), format!(" / {count}")),
-            _ => (label.to_owned(), String::new()),
-        };
+    pub fn durations_query(&self, selector: &str, operation: &str, unit: Unit) -> String {
+        let lines = self.lines(selector, operation);
+        let label = &self.duration_label;
+        let value = if self.has_written_unit { format!("duration({label})") } else { label.clone() };
+        let divisor = if unit == Unit::Seconds { String::new() } else { format!(" / {}", unit.per_second()) };
         format!(
             r#"avg_over_time({lines} | {label}!="" | unwrap {value} | __error__="" [1m]) by (service_name){divisor}"#
         )

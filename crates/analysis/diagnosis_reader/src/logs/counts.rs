@@ -85,6 +85,7 @@ pub fn volumes(counts: &Counts) -> Vec<LogVolume> {
             service: service.clone(),
             lines,
             errors: errors.clone(),
+            failed_requests: Series::new(),
         })
     };
     counts.iter().filter_map(volume).collect()
@@ -153,7 +154,7 @@ async fn instance_volumes(
     let of_service = |(service, own): (Name, BTreeSet<String>)| {
         let lines = grid::zeros(context.grid);
         let errors = grid::zeros(context.grid);
-        let volume = LogVolume { service: service.clone(), lines, errors };
+        let volume = LogVolume { service: service.clone(), lines, errors, failed_requests: Series::new() };
         (service, own.into_iter().map(|name| (name, volume.clone())).collect())
     };
     Ok((names.into_iter().map(of_service).collect(), labels))

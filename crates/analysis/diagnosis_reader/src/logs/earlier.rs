@@ -23,6 +23,8 @@ pub struct Demand {
     pub directory: Arc<Directory>,
     /// Services whose requests come from logs.
     pub requesting: BTreeSet<Name>,
+    /// Services whose requests are counted, from any signal.
+    pub measured: BTreeSet<Name>,
     /// Services with errors, warnings or new patterns, whose lines of lower levels are needed too.
     pub unusual: BTreeSet<Name>,
 }
@@ -53,6 +55,7 @@ impl Demand {
         let has_others = |name: &Name| self.requesting.contains(name) || self.unusual.contains(name);
         let (groups, levels) = reads.messages(&has_others).await?;
         earlier.messages.extend(groups.into_iter().filter(|one| !one.is_access_log).map(|one| one.message));
+        traffic::set_failed_requests(&mut earlier.logs, traffic::plain_errors(&levels), &self.measured);
         traffic::read(&reads, levels, self.requesting.clone(), self.directory.clone()).await
     }
 }

@@ -174,25 +174,25 @@ impl Reads<'_> {
         found: &mut Vec<Lines>,
     ) -> Result<()> {
         // Groups the sampled services by the prefilter that finds their failures, so that each prefilter
-        // takes one scan. A `sign` is the metadata label to test (`None` for the line itself) and a regular
-        // expression.
+        // takes one scan.
         let mut signs = BTreeMap::<_, BTreeSet<Name>>::new();
         for name in sample.names(true).intersection(wanted) {
-            let own = sample.services[name].requests.layouts.iter().filter_map(|one| one.sign_of_failure());
+            let own =
+                sample.services[name].requests.layouts.iter().filter_map(|one| one.failure_sign.clone());
             own.for_each(|sign| signs.entry(sign).or_default().extend([name.clone()]));
         }
         let count = signs.len();
         let lines_max = self.share * REQUEST_LINES_MAX.1;
         for (sign, services) in signs.into_iter().take(FORMATS_MAX) {
-            let any = vec![Needle::Regex(GoRegex::new(&sign.1)?.into())];
-            let filter = match &sign.0 {
-                Some(label) => Predicate::Metadata(Matcher::new(label, MatchOp::Regex, &sign.1)?),
+            let any = vec![Needle::Regex(GoRegex::new(&sign.expression)?.into())];
+            let filter = match &sign.label {
+                Some(label) => Predicate::Metadata(Matcher::new(label, MatchOp::Regex, &sign.expression)?),
                 None => Predicate::Line(LineFilter { negated: false, any }),
             };
             let lines = Lines::new(self, Level::Info, Subject::Requests)?;
             let mut lines = lines.read_matching(self, &services, filter, lines_max / count as f64).await?;
             let is_counted = |one: &Record| {
-                one.outcome == Outcome::Failure && one.layout.sign_of_failure().as_ref() == Some(&sign)
+                one.outcome == Outcome::Failure && one.layout.failure_sign.as_ref() == Some(&sign)
             };
             for (name, own) in &mut lines.services {
                 own.has_only_failures = true;

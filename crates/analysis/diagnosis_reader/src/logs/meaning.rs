@@ -10,11 +10,12 @@ pub mod dependency;
 mod servers;
 mod statements;
 
-use super::access::Outcome;
+use super::access::{AccessLine, Outcome};
 use crate::expression::Expression;
 use diagnosis::observations::{Dependency, Level, Message};
 use diagnosis::shorten;
 use exceptions::{ErrorAttributes, Exception};
+use logline::Line;
 use model::{DETECTED_LEVEL, LabelsRef};
 
 pub use servers::{SEVERE_TEXTS, reported_death};
@@ -23,14 +24,10 @@ pub use statements::{is_slow_statement, without_values};
 /// Maximum length of a message's text in characters, short enough for a report to quote it in full.
 const TEXT_CHARS_MAX: usize = 180;
 
-/// Matches the parts of a message that differ between occurrences or merely repeat the level.
+/// Matches the parts of a message that differ between occurrences.
 static NOISE: Expression = Expression::new(concat!(
-    // nginx: process, thread, connection, and the client's side of the request.
-    r#"^(?:\[\w+\] )?\d+#\d+: (?:\*\d+ )?|, (?:client|server): [^ ,]*|, (?:request|subrequest|host|referrer): "[^"]*""#,
-    // Apache.
-    r"|\[(?:pid|client|remote) [^\]]*\] ?",
-    // Redis, and PostgreSQL's process, user and database.
-    r"|^\d+:[MSCX] \d+ \w+ \d+ [\d:.]+ [#*.-] |^(?:\[\d+\] )?(?:\S+@\S+ )?(?:LOG|ERROR|FATAL|PANIC|WARNING):  ",
+    // The client's side of a request in the errors of nginx and Apache.
+    r#", (?:client|server): [^ ,]*|, (?:request|subrequest|host|referrer): "[^"]*"|\[(?:client|remote) [^\]]*\] ?"#,
     // Python's addresses of objects.
     r"|<[\w.]+ object at 0x[0-9a-f]+>[:,]? ?",
 ));
@@ -44,8 +41,13 @@ pub struct Meaning {
 }
 
 impl Meaning {
-    /// Reads a line that was stored with the level `detected`. It has an `outcome` if it describes a request.
-    pub fn of_line(line: &str, metadata: LabelsRef<'_>, detected: Level, outcome: Option<Outcome>) -> Self {
+    /// Reads a line that was stored with the level `detected`. It may describe a `request`.
+    pub fn of_line(
+        line: &str,
+        metadata: LabelsRef<'_>,
+        detected: Level,
+        request: Option<&AccessLine>,
+    ) -> Self {
         if let Some(meaning) = statements::meaning(line) {
             return meaning;
         }
@@ -60,29 +62,36 @@ impl Meaning {
         let is_crash = exception.is_crash() || stated.is_crash;
         let has_level = matches!(metadata.get(DETECTED_LEVEL), Some("warn" | "info" | "debug"));
         // Unless its stored level is `warn`, `info` or `debug`, a line counts as an error if it has a stack
-        // trace or states an error level in its text.
+        // trace or states an error level in its text, which the release that stored it may not have recognised.
         let is_unmarked = !has_level && (exception.language.is_some() || exceptions::has_error_level(line));
+        // The level of a status repeats the outcome, which is counted with the requests.
+        let is_plain_request = request.is_some_and(|one| one.is_plain) && !is_exception(&exception);
         let level = match stated.level {
             _ if is_crash || is_unmarked => Level::Error,
+            _ if is_plain_request => Level::Info,
             Some(level) if level == Level::Error || detected == Level::Info => level,
             _ => detected,
         };
         if level == Level::Info && !is_exception(&exception) {
-            return Self {
-                message: Message { level, text: exception.title(), ..Message::default() },
-                filters: None,
-            };
+            // The title of a failed request has words that its line lacks, so no query could be made of its pattern.
+            let is_failed = request.is_some_and(|one| one.outcome == Outcome::Failure);
+            let text = if is_failed { own_message(line) } else { exception.title() };
+            return Self { message: Message { level, text, ..Message::default() }, filters: None };
         }
         let mut message = describe(&exception, level, stated.is_of_database);
         message.is_crash = is_crash;
         // Checks the raw first line, because the parsed message may lack the error type, as with Rails.
         let first = exceptions::cut(line.lines().next().unwrap_or_default(), 2 * TEXT_CHARS_MAX);
-        let is_rejected = outcome == Some(Outcome::ClientError)
+        let is_rejected = request.is_some_and(|one| one.outcome == Outcome::ClientError)
             || client_errors::CERTAIN.is_match(first.to_ascii_lowercase());
         message.is_client_error |= is_rejected && message.dependency.is_none();
         message.is_client_error &= !is_crash;
         Self { message, filters: Some(filters(&exception, line, metadata)) }
     }
+}
+
+fn own_message(line: &str) -> String {
+    shorten(&String::from_utf8_lossy(&Line::parse(line.as_bytes()).message()), TEXT_CHARS_MAX)
 }
 
 fn is_exception(exception: &Exception) -> bool {

@@ -129,7 +129,7 @@ fn message(lines: &ServiceLines, members: &Members<'_>, lines_min: usize) -> Opt
     if first.meaning.filters.is_none() && !first.is_request {
         message.dependency = dependency::find(&exceptions::Exception::default(), &message.text);
     }
-    Some(MessageGroup { is_access_log: first.is_request && first.meaning.filters.is_none(), message, writer })
+    Some(MessageGroup { is_access_log: first.is_plain_request, message, writer })
 }
 
 /// Returns the messages, and the services for which some were dropped. For an earlier day, even the rare

@@ -1,6 +1,5 @@
 //! Counts the requests in access logs over a short time, in which all of them may have failed.
 
-use super::access::{Certainty, Unit};
 use super::estimate::{self, SampledRequest};
 use super::levels::Reads;
 use super::records::Record;
@@ -10,6 +9,7 @@ use crate::context::Context;
 use crate::inventory::Inventory;
 use base::Result;
 use diagnosis::observations::{Level, Name, Requests};
+use logline::Certainty;
 use std::collections::BTreeSet;
 
 /// Fraction of a diagnosis' limits on parsed lines that applies here, because this read repeats every minute.
@@ -74,9 +74,5 @@ fn sampled_requests<'a>(service: &Name, samples: &'a [Lines]) -> Vec<SampledRequ
 /// Returns `None` if the line has no duration, or its unit is unknown.
 fn duration_seconds(record: &Record) -> Option<f64> {
     let duration = record.duration?;
-    match record.layout.unit {
-        Unit::PerSecond(units_per_second) => Some(duration / f64::from(units_per_second)),
-        Unit::Written => Some(duration),
-        Unit::Unknown => None,
-    }
+    record.layout.unit.map(|unit| duration / f64::from(unit.per_second()))
 }

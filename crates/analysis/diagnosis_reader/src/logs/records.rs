@@ -1,7 +1,8 @@
 //! Stores the requests parsed from log lines compactly, by interning repeated values.
 
-use super::access::{AccessLine, Certainty, Layout, Outcome};
+use super::access::{AccessLine, Layout, Outcome};
 use hashbrown::HashSet;
+use logline::Certainty;
 use std::hash::Hash;
 use std::sync::Arc;
 
@@ -14,6 +15,8 @@ pub struct Record {
     pub step: usize,
     pub certainty: Certainty,
     pub outcome: Outcome,
+    /// See [`AccessLine::is_plain`].
+    pub is_plain: bool,
     /// In the unit of the layout.
     pub duration: Option<f64>,
     pub route: Arc<String>,
@@ -49,6 +52,7 @@ impl Records {
             step,
             certainty: line.certainty,
             outcome: line.outcome,
+            is_plain: line.is_plain,
             duration: line.duration,
             route: share(&mut self.names, line.route, &mut bytes),
             instance: share(&mut self.names, instance.to_owned(), &mut bytes),

@@ -4,18 +4,19 @@
 //! that counts as the service's own requests. These are split by route and by instance. Calls to upstreams
 //! are taken from all kinds of line. `estimate::series` turns each group into series.
 
-use super::access::{Certainty, Layout, MILLISECONDS, NANOSECONDS, Outcome, SECONDS, Unit, route};
+use super::access::{Layout, Outcome, route};
 use super::directory::Directory;
 use super::estimate::{self, SampledRequest};
 use super::sample::ServiceLines;
 use diagnosis::observations::{Calls, Instance, Level, Name, OTHER_OPERATIONS, Queries, Requests};
 use diagnosis::report::{Language, Query};
 use hashbrown::HashMap;
+use logline::{Certainty, Unit};
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-/// Minimum number of lines from which requests are derived for a service. The lines must be successes, or neither errors nor
-/// warnings: a service that logs only its failures would seem to fail always.
+/// Minimum number of lines from which requests are derived for a service. Failures that the service has logged as errors or
+/// warnings do not count: a service that logs only its failures would seem to fail always.
 const LINES_MIN: usize = 5;
 /// Minimum share of the request lines that a level of certainty needs in order to be used.
 const CERTAIN_SHARE_MIN: f64 = 0.05;
@@ -62,10 +63,8 @@ pub fn of_service(
     let mut all = Vec::new();
     for (level, lines) in levels.iter().copied() {
         all.extend(lines.requests.all.iter().map(|record| {
-            let seconds = record.duration.map(|value| match units.get(&*record.layout) {
-                Some(Unit::PerSecond(count)) => value / f64::from(*count),
-                _ => value,
-            });
+            let unit = units.get(&*record.layout);
+            let seconds = record.duration.zip(unit).map(|(value, unit)| value / f64::from(unit.per_second()));
             SampledRequest {
                 record,
                 level,
@@ -77,8 +76,7 @@ pub fn of_service(
     let own = surest(&all)?;
     let lines = own.first()?.lines;
     let service = Service { name, selector: &lines.selector, steps: lines.stored.len(), units };
-    let is_guessed =
-        |one: &&SampledRequest<'_>| one.seconds.is_some() && one.record.layout.unit == Unit::Unknown;
+    let is_guessed = |one: &&SampledRequest<'_>| one.seconds.is_some() && one.record.layout.unit.is_none();
     Some(ServiceRequests {
         operations: service.operations(&own),
         instances: service.instances(&own),
@@ -92,8 +90,9 @@ pub fn of_service(
 /// example, lines with a status and a path are preferred to lines with only a duration.
 fn surest<'a>(all: &[SampledRequest<'a>]) -> Option<Vec<SampledRequest<'a>>> {
     let kinds = [Certainty::Request, Certainty::Status, Certainty::Duration, Certainty::Outbound];
-    let is_evidence =
-        |one: &&SampledRequest<'_>| one.level == Level::Info || one.record.outcome == Outcome::Success;
+    let is_evidence = |one: &&SampledRequest<'_>| {
+        one.level == Level::Info || one.record.is_plain || one.record.outcome == Outcome::Success
+    };
     let evidence = || all.iter().filter(is_evidence);
     let least = LINES_MIN.max((CERTAIN_SHARE_MIN * evidence().count() as f64) as usize);
     let kind = kinds
@@ -115,14 +114,15 @@ fn units<'a>(levels: &[(Level, &'a ServiceLines)]) -> HashMap<&'a Layout, Unit> 
         values.sort_by(f64::total_cmp);
         let low = values.get(values.len() / 4).copied().unwrap_or_default();
         match values.iter().all(|value| value.fract() == 0.0) {
-            true if low >= NANOSECONDS_MIN => NANOSECONDS,
-            false if low < 1.0 => SECONDS,
-            _ => MILLISECONDS,
+            true if low >= NANOSECONDS_MIN => Unit::Nanoseconds,
+            false if low < 1.0 => Unit::Seconds,
+            _ => Unit::Milliseconds,
         }
     };
-    let unit =
-        |layout: &Layout, values| if layout.unit == Unit::Unknown { guess(values) } else { layout.unit };
-    values.into_iter().map(|(layout, values)| (layout, unit(layout, values))).collect()
+    values
+        .into_iter()
+        .map(|(layout, values)| (layout, layout.unit.unwrap_or_else(|| guess(values))))
+        .collect()
 }
 
 /// Groups the requests by a key, the largest group first. Requests without a key are left out.
@@ -170,7 +170,7 @@ impl Service<'_> {
         let failing = usual_layout(requests.iter().filter(|one| one.is_failed()));
         let failures = failing.or_else(|| usual_layout(requests.iter()));
         let durations = usual_layout(requests.iter().filter(|one| one.seconds.is_some()));
-        let unit = |layout| self.units.get(layout).copied().unwrap_or_default();
+        let unit = |layout| self.units.get(layout).copied().unwrap_or(Unit::Seconds);
         Queries {
             failures: failures.and_then(|one| one.failures_query(self.selector, operation)).map(query),
             rejections: failures.and_then(|one| one.rejections_query(self.selector, operation)).map(query),

@@ -49,6 +49,8 @@ pub struct ServiceLines {
     met: Series,
     /// Whether these lines are only the failed requests, read in addition to a general sample.
     pub has_only_failures: bool,
+    /// Number of the lines read in each step that only record a request. It is empty if there are none.
+    pub plain_requests: Series,
     pub variants: Variants,
     pub requests: Records,
 }
@@ -228,10 +230,17 @@ impl Lines {
         reads.context.scan(lines, self.begin(Scan::First)).await
     }
 
-    /// Frees the memory of the messages, once they are grouped.
+    /// Counts the plain requests among the messages and frees the memory of all, once they are grouped.
     pub fn keep_only_requests(&mut self) {
-        let bytes: usize =
-            self.services.values_mut().map(|own| std::mem::take(&mut own.variants).bytes).sum();
+        let mut bytes = 0;
+        for own in self.services.values_mut() {
+            let variants = std::mem::take(&mut own.variants);
+            for step in variants.iter().filter(|one| one.is_plain_request).flat_map(|one| &one.steps) {
+                own.plain_requests.resize(own.stored.len(), 0.0);
+                own.plain_requests[usize::from(*step)] += 1.0;
+            }
+            bytes += variants.bytes;
+        }
         self.memory.shrink(bytes as u64);
     }
 
@@ -298,7 +307,7 @@ impl ServiceLines {
         let request = (subject != Subject::Messages).then(|| line.request()).flatten();
         let mut bytes = 0;
         if subject != Subject::Requests {
-            bytes += self.variants.add(line, request.as_ref().map(|one| one.outcome), buffer);
+            bytes += self.variants.add(line, request.as_ref(), buffer);
         }
         if let Some(request) = request {
             bytes += self.requests.add(request, line.instance, line.step);

@@ -8,7 +8,7 @@ use super::sample::{Lines, ServiceLines};
 use super::streams::{LEVELS, note_services};
 use crate::grid;
 use base::Result;
-use diagnosis::observations::{Aggregates, Level, Name, Observations, Requests};
+use diagnosis::observations::{Aggregates, Level, LogVolume, Name, Observations, Requests, Series};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -23,11 +23,44 @@ pub fn candidates(observations: &Observations) -> BTreeSet<Name> {
     if counted.is_some_and(<[_]>::is_empty) && !observations.spans.is_empty() {
         return BTreeSet::new();
     }
+    let known = measured(observations);
+    observations.logs.iter().map(|one| one.service.clone()).filter(|name| !known.contains(name)).collect()
+}
+
+/// Returns the services that have spans, or requests with failures or durations.
+pub fn measured(observations: &Observations) -> BTreeSet<Name> {
     let is_telling = |one: &&Requests| grid::total(&one.failed) > 0.0 || grid::total(&one.seconds) > 0.0;
+    let counted = observations.aggregates.iter().flat_map(|all| &all.requests).filter(is_telling);
     let mut known =
         hashbrown::HashSet::<&Name>::from_iter(observations.spans.iter().map(|one| &one.source.service));
-    known.extend(counted.unwrap_or_default().iter().filter(is_telling).map(|one| &one.service));
-    observations.logs.iter().map(|one| one.service.clone()).filter(|name| !known.contains(name)).collect()
+    known.extend(counted.map(|one| &one.service));
+    known.into_iter().cloned().collect()
+}
+
+/// For each service that has some, the error lines in each step that only record a request.
+pub fn plain_errors(levels: &[Lines]) -> BTreeMap<Name, Series> {
+    let errors = levels.iter().filter(|lines| lines.level == Level::Error).flat_map(|lines| &lines.services);
+    let errors = errors.filter(|(_, own)| !own.plain_requests.is_empty());
+    let estimate = |own: &ServiceLines| -> Series {
+        own.plain_requests
+            .iter()
+            .enumerate()
+            .map(|(step, count)| (count * own.weight(step)).round())
+            .collect()
+    };
+    errors.map(|(name, own)| (name.clone(), estimate(own))).collect()
+}
+
+/// Notes the `plain_errors` of the `measured` services in their volumes. Of any other service they are the only sign of its failures, so
+/// they stay errors.
+pub fn set_failed_requests(
+    volumes: &mut [LogVolume],
+    mut plain_errors: BTreeMap<Name, Series>,
+    measured: &BTreeSet<Name>,
+) {
+    for volume in volumes.iter_mut().filter(|volume| measured.contains(&volume.service)) {
+        volume.failed_requests = plain_errors.remove(&volume.service).unwrap_or_default();
+    }
 }
 
 /// Derives the requests of `services` from `levels`, the lines already read for messages. Reads more lines

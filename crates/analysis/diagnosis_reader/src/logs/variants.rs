@@ -4,7 +4,7 @@
 //! `Variants::add` hashes the shape of a line, which is its text without such words. Each `Variant` keeps the
 //! meaning of its first line, and collects the steps, example traces and instances of all its lines.
 
-use super::access::{AccessLine, Outcome};
+use super::access::AccessLine;
 use super::meaning::{Meaning, is_slow_statement};
 use super::writer::Writer;
 use crate::examples::Examples;
@@ -38,6 +38,8 @@ pub struct Variant {
     pub meaning: Meaning,
     /// Whether its lines describe requests.
     pub is_request: bool,
+    /// Whether they say nothing else, so that they are no errors or warnings whatever their stored level.
+    pub is_plain_request: bool,
     /// Step of each line.
     pub steps: Vec<u16>,
     pub traces: Examples,
@@ -62,8 +64,8 @@ impl Variants {
         self.by_shape.values()
     }
 
-    /// Adds a line, which has an `outcome` if it describes a request, and returns the bytes that it takes.
-    pub fn add(&mut self, line: &Line<'_>, outcome: Option<Outcome>, buffer: &mut Vec<u8>) -> usize {
+    /// Adds a line, with its `request` if that has been read, and returns the bytes that it takes.
+    pub fn add(&mut self, line: &Line<'_>, request: Option<&AccessLine>, buffer: &mut Vec<u8>) -> usize {
         let row = &line.row;
         buffer.clear();
         push_shape(buffer, row.body);
@@ -73,17 +75,20 @@ impl Variants {
         }
         // The shape omits numbers, so the key also needs the facts that depend on them: the outcome of the
         // request (0 for none), and whether a statement was slow.
-        buffer.extend([outcome.map_or(0, |one| one as u8 + 1), u8::from(is_slow_statement(row.body))]);
+        buffer
+            .extend([request.map_or(0, |one| one.outcome as u8 + 1), u8::from(is_slow_statement(row.body))]);
         let of_exception = row.metadata.iter().filter(|(name, _)| exceptions::describes_error(name));
         of_exception.for_each(|(_, value)| push_shape(buffer, value.as_bytes()));
         let mut bytes = 2 * size_of::<u16>();
         let variant = self.by_shape.entry(model::stream::fingerprint(buffer)).or_insert_with(|| {
             let text = String::from_utf8_lossy(row.body);
-            let outcome = outcome.or_else(|| Some(line.request()?.outcome));
-            let meaning = Meaning::of_line(&text, row.metadata, line.level, outcome);
+            let request = request.cloned().or_else(|| line.request());
+            let meaning = Meaning::of_line(&text, row.metadata, line.level, request.as_ref());
+            let is_request = request.is_some();
+            let is_plain_request = is_request && meaning.filters.is_none();
             bytes += VARIANT_BYTES + meaning.message.text.capacity();
             let (steps, traces, writer) = Default::default();
-            Variant { meaning, is_request: outcome.is_some(), steps, traces, writer }
+            Variant { meaning, is_request, is_plain_request, steps, traces, writer }
         });
         variant.steps.push(line.step as u16);
         variant.writer.add(line.instance);

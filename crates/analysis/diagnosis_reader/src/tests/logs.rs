@@ -51,11 +51,45 @@ async fn access_logs_give_requests_by_route_and_no_patterns() {
 }
 
 #[tokio::test]
+async fn a_request_with_the_level_of_its_status_is_no_error_line_and_no_message() {
+    let world = World::new();
+    // The first failures were stored by a release that gave them no level.
+    for (level, status, seconds) in
+        [("unknown", 503, 0..10), ("error", 503, 10..40), ("warn", 404, 40..60), ("info", 200, 60..100)]
+    {
+        world.lines(WEB, level, seconds.map(|second| (second, access("/", status)))).await;
+    }
+    world.lines(WEB, "error", [(20, "no disk".to_owned())]).await;
+    let seen = world.observe().await;
+    assert_eq!(totals(&seen), [("web", "GET /", 100.0, 40.0)]);
+    assert_eq!(Vec::from_iter(seen.messages.iter().map(|one| one.text.as_str())), ["no disk"]);
+    let volume = &seen.logs[0];
+    assert_eq!((grid::total(&volume.errors), grid::total(&volume.failed_requests)), (31.0, 30.0));
+}
+
+#[tokio::test]
+async fn an_access_log_with_only_failures_gives_requests() {
+    let world = World::new();
+    world.lines(WEB, "error", (0..30).map(|second| (second, access("/", 503)))).await;
+    assert_eq!(totals(&world.observe().await), [("web", "GET /", 30.0, 30.0)]);
+}
+
+#[tokio::test]
+async fn the_failed_requests_of_a_traced_service_are_no_error_lines_either() {
+    let world = World::new();
+    world.lines(WEB, "error", (0..30).map(|second| (second, access("/", 503)))).await;
+    world.spans("web", [span(1, (1, 0), 2, START_NS)]).await;
+    let seen = world.observe().await;
+    assert_eq!(grid::total(&seen.logs[0].failed_requests), 30.0);
+    assert!(seen.messages.iter().all(|one| one.level == Level::Info), "{:?}", seen.messages);
+}
+
+#[tokio::test]
 async fn logs_give_no_requests_to_traced_services_or_to_those_that_log_only_failures() {
     let world = World::new();
     world.lines(WEB, "unknown", failing_hour(0)).await;
     world.spans("web", [span(1, (1, 0), 2, START_NS)]).await;
-    let failure = |second| (second, r#"{"msg":"failed","path":"/","status":500}"#.to_owned());
+    let failure = |second| (second, r#"{"level":"error","msg":"failed","path":"/","status":500}"#.to_owned());
     world.lines(&[("service_name", "api")], "error", (0..50).map(failure)).await;
     assert_eq!(totals(&world.observe().await), []);
 }
@@ -221,7 +255,10 @@ async fn a_sample_shows_an_outage_and_a_crash_but_makes_no_bursts_of_rare_failur
 
 #[test]
 fn damaged_lines_give_valid_queries() {
-    let texts = [include_str!("../logs/access/lines.txt"), include_str!("../logs/meaning/lines.txt")];
+    let texts = [
+        include_str!("../../../../core/logline/src/line/requests.txt"),
+        include_str!("../logs/meaning/lines.txt"),
+    ];
     let insertions: [&[u8]; 8] = [b"\"", b"`", b"\\", b"\xff", "é".as_bytes(), b"=", b"\n", b"{{"];
     for line in texts.into_iter().flat_map(str::lines).filter(|line| line.len() > 50) {
         let line = line.replace("STATUS", "503").into_bytes();

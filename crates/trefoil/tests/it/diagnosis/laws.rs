@@ -335,6 +335,7 @@ async fn a_failing_route_behind_a_proxy_is_one_finding_with_exact_counts() {
     .await;
     let alone = check_queries(&client, "nginx").await;
     assert_eq!(alone[0]["evidence"][0]["count"], 75, "{alone:?}");
+    assert!(!json!(alone).to_string().contains("nginx logged"), "{alone:?}");
 
     let client = server.member_of("traced").await;
     post(

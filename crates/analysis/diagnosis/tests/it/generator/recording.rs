@@ -92,7 +92,12 @@ impl Counts {
     }
 
     fn volume(all: &[Self], service: &Name) -> LogVolume {
-        LogVolume { service: service.clone(), lines: Self::series(all, 0), errors: Self::series(all, 1) }
+        LogVolume {
+            service: service.clone(),
+            lines: Self::series(all, 0),
+            errors: Self::series(all, 1),
+            ..LogVolume::default()
+        }
     }
 }
 

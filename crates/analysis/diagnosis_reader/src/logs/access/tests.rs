@@ -10,10 +10,8 @@ use std::sync::Arc;
 const SELECTOR: &str = r#"{service_name="web"}"#;
 
 fn seconds(line: &AccessLine) -> Option<f64> {
-    line.duration.map(|value| match line.layout.unit {
-        Unit::PerSecond(count) => value / f64::from(count),
-        _ => value,
-    })
+    let unit = line.layout.unit?;
+    line.duration.map(|value| value / f64::from(unit.per_second()))
 }
 
 fn meaning(line: &AccessLine) -> String {
@@ -61,15 +59,27 @@ async fn check(expected: &str, row: impl Fn(&str) -> (String, Labels)) {
     assert_eq!(meaning(line), expected, "{}", rows[2].0);
     let failures = line.layout.failures_query(SELECTOR, &line.route).unwrap();
     assert_eq!(answer(&rows, format!("sum(count_over_time({failures} [1m]))")).await, [1.0], "{failures}");
+    let rejections = line.layout.rejections_query(SELECTOR, &route::shortened(&line.route, 1)).unwrap();
+    assert_eq!(
+        answer(&rows, format!("sum(count_over_time({rejections} [1m]))")).await,
+        [1.0],
+        "{rejections}"
+    );
+    // The sign is learnt from any line, and must find the failures.
+    let sign = lines[0].layout.failure_sign.as_ref().unwrap();
+    let (body, metadata) = &rows[2];
+    let tested = sign.label.as_ref().map_or(body.as_str(), |label| metadata.get(label).unwrap());
+    assert!(regex::Regex::new(&sign.expression).unwrap().is_match(tested), "{sign:?} {tested}");
     if let Some(seconds) = seconds(line) {
-        let durations = line.layout.durations_query(SELECTOR, &line.route, line.layout.unit);
+        let durations = line.layout.durations_query(SELECTOR, &line.route, line.layout.unit.unwrap());
         assert_eq!(answer(&rows, durations.clone()).await, [seconds], "{durations}");
     }
 }
 
 #[tokio::test]
 async fn requests_are_read_from_each_format_and_found_by_their_queries() {
-    let lines = include_str!("lines.txt").lines().filter(|line| !line.is_empty() && !line.starts_with('#'));
+    let cases = include_str!("../../../../../core/logline/src/line/requests.txt");
+    let lines = cases.lines().filter(|line| !line.is_empty() && !line.starts_with('#'));
     for [expected, line] in Vec::from_iter(lines).as_chunks().0 {
         match *expected {
             "no request" => assert_eq!(AccessLine::parse(line.as_bytes(), LabelsRef::EMPTY), None, "{line}"),
@@ -98,14 +108,32 @@ fn lines_without_a_status_of_http_are_less_certain_or_have_one_of_grpc() {
 }
 
 #[test]
-fn routes_have_no_ids() {
-    for (target, expected) in [
-        ("/v1/oauth2/users/7", "GET /v1/oauth2/users/{id}"),
-        ("/u/ann@example.com/550e8400-e29b-41d4-a716-446655440000/", "GET /u/{id}/{id}/"),
-        ("/a/b/c/d/e/f/g/h", "GET /a/b/c/d/e/f/*"),
-        ("*", ""),
+fn queries_name_the_fields_of_the_parser() {
+    let line = AccessLine::parse(br#""GET /cart/7 HTTP/1.1" 503 512"#, LabelsRef::EMPTY).unwrap();
+    for (operation, filter) in [
+        (line.route.as_str(), r#" | route="/cart/{id}""#),
+        (route::shortened(&line.route, 1).as_str(), r#" | route=~"/cart/.*""#),
+        ("", ""),
     ] {
-        assert_eq!(route::of("GET", target), expected);
+        let expected = format!(r#"{SELECTOR} | parse{filter} | status=~"5..""#);
+        assert_eq!(line.layout.failures_query(SELECTOR, operation), Some(expected));
     }
-    assert_eq!(route::shortened("GET /shop/red-shoes/reviews", 1), "GET /shop/*");
+}
+
+#[test]
+fn a_line_is_plain_without_a_level_of_its_own_or_a_reason_for_its_failure() {
+    for (line, expected) in [
+        (r#""GET / HTTP/1.1" 503 512"#, true),
+        ("[GIN] 2026/12/30 - 21:00:00 | 500 | 2ms | ::1 | GET \"/\"\nError #01: no stock", false),
+        (r#"{"uri":"/","status":500,"error":""}"#, true),
+        (r#"{"uri":"/","status":404,"error":"code=404, message=Not Found"}"#, true),
+        (r#"{"uri":"/","status":500,"error":"no stock"}"#, false),
+        (r#"{"level":"error","msg":"no stock","path":"/","status":500}"#, false),
+    ] {
+        assert_eq!(
+            AccessLine::parse(line.as_bytes(), LabelsRef::EMPTY).unwrap().is_plain,
+            expected,
+            "{line}"
+        );
+    }
 }

@@ -1,23 +1,17 @@
-//! Reads the severity from server log formats that the general level detection does not recognise.
+//! Judges the lines of databases and web servers, whose own levels do not tell an error or a crash from a routine event.
 
 use crate::expression::{Expression, group};
 use diagnosis::observations::Level;
+use logline::{Format, Line, Value};
+use model::log_level::LogLevel;
 
 /// Substrings that are searched for to find severe lines when a server logs too much to read it all.
 pub const SEVERE_TEXTS: [&str; 6] =
     ["Killed process ", "Failed with result", "crit] ", "alert] ", "emerg] ", "PANIC:  "];
 
-/// Number of bytes at the start of a line that are searched for the level.
-const PREFIX_BYTES_MAX: usize = 200;
-
-static LAYOUTS: Expression = Expression::new(concat!(
-    // Does not match after a colon or a quotation mark, where a client's error quotes PostgreSQL's line.
-    r#"^(?:[^:"]|:[^ "]|\]: )*?(?:[ :\]]|\]: )(?P<postgresql>LOG|WARNING|ERROR|FATAL|PANIC):  \S"#,
-    r"|^\d+:[MSCX] \d+ \w+ \d+ [\d:.]+ (?P<redis>[#*.-]) ",
-    r"|^[\dTZ:. -]+ \d+ \[(?P<mysql>ERROR|Warning|Note|System)\] ",
-    // nginx and Apache.
-    r"|(?:^|[\d\]] |nginx: )\[(?:\w+:)?(?P<web>crit|alert|emerg)\] ",
-));
+/// Texts by which a server reports the crash of one of its processes.
+const SIGNALS: [&str; 4] =
+    ["was terminated by signal", "crashed by signal", "exited on signal", "got signal"];
 
 /// Events that PostgreSQL logs as `LOG`, its level for whatever concerns administrators.
 const POSTGRESQL_WARNINGS: [&str; 5] = [
@@ -38,26 +32,29 @@ pub struct ServerLine {
     pub is_of_database: bool,
 }
 
-pub fn read(line: &str) -> ServerLine {
-    let first = line.lines().next().unwrap_or_default();
-    let Some(groups) = LAYOUTS.captures(exceptions::cut(first, PREFIX_BYTES_MAX).as_bytes()) else {
+pub fn read(text: &str) -> ServerLine {
+    let first = text.lines().next().unwrap_or_default();
+    let line = Line::parse(first.as_bytes());
+    let Format::Logger(server) = line.format() else { return ServerLine::default() };
+    let stated = line.level();
+    let severity = line.format_field("severity").map_or(&b""[..], Value::source);
+    let is_of_database = matches!(server, "postgresql" | "mysql" | "redis");
+    // nginx writes `[emerg]` without its usual header if it cannot start.
+    let is_fatal = severity == b"emerg" || (server == "postgresql" && severity == b"PANIC");
+    let is_critical = matches!(server, "nginx" | "apache") && stated >= Some(LogLevel::Critical);
+    if !(is_of_database || is_fatal || is_critical) {
         return ServerLine::default();
-    };
+    }
     let lower = first.to_ascii_lowercase();
     let has = |texts: &[&str]| texts.iter().any(|text| lower.contains(text));
-    let [postgresql, redis, web] = ["postgresql", "redis", "web"].map(|name| group(&groups, name));
-    let is_crash = postgresql == "PANIC"
-        || web == "emerg"
-        || has(&["was terminated by signal", "crashed by signal", "exited on signal", "got signal"]);
-    let level = match (postgresql, redis) {
-        ("ERROR" | "FATAL", _) => Some(Level::Error),
-        ("WARNING", _) => Some(Level::Warning),
-        ("LOG", _) => has(&POSTGRESQL_WARNINGS).then_some(Level::Warning),
-        (_, "#") if has(&REDIS_ERRORS) && !has(&["# warning"]) => Some(Level::Error),
-        (_, "#") => Some(Level::Warning),
-        _ => (!web.is_empty()).then_some(Level::Error),
+    let level = match (server, stated) {
+        (_, Some(LogLevel::Error | LogLevel::Critical | LogLevel::Fatal)) => Some(Level::Error),
+        ("redis", Some(LogLevel::Warn)) if has(&REDIS_ERRORS) && !has(&["# warning"]) => Some(Level::Error),
+        (_, Some(LogLevel::Warn)) => Some(Level::Warning),
+        ("postgresql", Some(LogLevel::Info)) if has(&POSTGRESQL_WARNINGS) => Some(Level::Warning),
+        _ => None,
     };
-    ServerLine { level, is_crash, is_of_database: web.is_empty() }
+    ServerLine { level, is_crash: is_fatal || has(&SIGNALS), is_of_database }
 }
 
 /// If `line` is a report from the kernel or systemd that another process has died, returns the report and
