@@ -30,6 +30,21 @@ const EXCEPTIONS: &[Exception] = &[
         reason: "a volume with too many series returns the largest ones instead of an error",
         cases: &["56dca33193a6"],
     },
+    Exception {
+        reason: "the line of an access log has the level of its status, where Loki finds none",
+        cases: &[
+            "d320096b59d9",
+            "757fac569e47",
+            "a16719002941",
+            "7a189029822c",
+            "d5083f26eb36",
+            "073d671b029c",
+            "0610f0fa7b9c",
+            "2ff9a21cee95",
+            "9d7f33abeeea",
+            "73a06e61f60c",
+        ],
+    },
     Exception { reason: "Loki fails to merge the shards of several days", cases: &["065a3b27699f"] },
     Exception {
         reason: "more content encodings are accepted; the last two cases read the streams of these pushes",
