@@ -131,7 +131,10 @@ fn query_origins(target: &str) -> &'static [Origin] {
 fn protocol_origins(target: &str) -> &'static [Origin] {
     use Origin::{Files, Tests};
     match target {
-        "diagnosed_line" => &[Origin::Lines("crates/analysis/diagnosis_reader/src/logs", "lines.txt")],
+        "diagnosed_line" => &[
+            Origin::Lines("crates/analysis/diagnosis_reader/src/logs", "lines.txt"),
+            Origin::Lines("crates/core/logline/src/line", "requests.txt"),
+        ],
         "exposition" => &[Tests("crates/core/wire/src/exposition"), Tests("crates/sources/scrape")],
         "pushgateway" => {
             &[Tests("crates/ingestion/pushgateway"), Files("crates/ingestion/pushgateway/src/golden", "")]
