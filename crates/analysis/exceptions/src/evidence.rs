@@ -1,13 +1,40 @@
 //! Decides whether a log line is an error even though its detected level is not `error`.
 
-use crate::{CRASH_TEXTS, Exception, has_error_level, may_be_crash};
+use crate::stack::{GIN_RECOVERY, PHP_TRACE_HEADING, RUBY_FRAME_TEXTS};
+use crate::{CRASH_TEXTS, Exception, may_be_crash};
+use logline::{LevelReader, LevelSource};
+use model::log_level::LogLevel;
 
-/// Returns the texts that mark stack frames, crashes and the levels of [`has_error_level`]. An error whose detected level is not
-/// `error` contains at least one of them.
+/// Texts of the error lines that earlier releases have stored without their level. They only narrow the search, and [`has_error_level`]
+/// decides. If these lines were not found, their errors would be new after an upgrade.
+const UNDETECTED_TEXTS: [&str; 14] = [
+    "\"level\":50,",
+    "\"level\":60,",
+    "\"s\":\"E\"",
+    "SEVERE",
+    "fail: ",
+    "crit: ",
+    "PANIC:  ",
+    ": ERROR/",
+    ": CRITICAL/",
+    " ERR]",
+    " FTL]",
+    "ERRO[",
+    "FATA[",
+    "mERR",
+];
+
+/// Returns the texts that mark stack frames, crashes and undetected levels. An error whose detected level is not `error` contains at
+/// least one of them.
 pub fn error_texts() -> impl Iterator<Item = &'static str> {
-    ["\tat ", "   at ", "\"level\":50,", "\"level\":60,", "SEVERE", "fail: ", "crit: ", "PANIC:  "]
-        .into_iter()
-        .chain(CRASH_TEXTS)
+    let of_frames = ["\tat ", "   at ", PHP_TRACE_HEADING, GIN_RECOVERY].into_iter().chain(RUBY_FRAME_TEXTS);
+    of_frames.chain(UNDETECTED_TEXTS).chain(CRASH_TEXTS)
+}
+
+/// Whether the logger has written the level `error` or a higher one into `line`.
+pub fn has_error_level(line: &str) -> bool {
+    let found = LevelReader::standard().read(line.as_bytes());
+    found.is_some_and(|found| found.source.is_stated() && found.level >= LogLevel::Error)
 }
 
 /// The evidence that a report needs to count as an error.
@@ -24,10 +51,15 @@ pub enum Evidence {
 impl Evidence {
     /// Returns the evidence needed for a line whose detected `level` is not an error level. Returns `None` if the line cannot be an error.
     pub fn needed_by(line: &str, level: &str) -> Option<Self> {
-        let is_field = level == "info" && line.starts_with('{');
-        if !is_field && has_error_level(line) {
+        let has_level = LogLevel::of_value(level.as_bytes()).is_some();
+        let is_of_status = || {
+            LevelReader::standard()
+                .read(line.as_bytes())
+                .is_some_and(|found| found.source == LevelSource::Status && found.level.name() == level)
+        };
+        if !has_level && has_error_level(line) {
             Some(Self::None)
-        } else if !is_level_stated(line, level) {
+        } else if !is_level_stated(line, level) || is_of_status() {
             Some(Self::StackTrace)
         } else {
             may_be_crash(line).then_some(Self::Crash)
@@ -38,7 +70,8 @@ impl Evidence {
         match self {
             Self::None => true,
             Self::StackTrace => exception.language.is_some(),
-            Self::Crash => exception.is_crash(),
+            // A warning may precede a real crash, so it is safer to list a caught exception than to lose that.
+            Self::Crash => exception.has_form_of_crash(),
         }
     }
 }

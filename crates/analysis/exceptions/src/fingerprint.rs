@@ -10,6 +10,7 @@
 
 mod database;
 pub(crate) mod former;
+pub(crate) mod textual;
 
 use crate::pattern::GENERATED_CLASSES;
 use crate::{Exception, Frame, Language, pattern_of, short_kind, status};
@@ -25,7 +26,7 @@ const LEADING_WORDS: usize = 3;
 /// `KeyError`. The bug is in the code that met the value, whoever called it, and the message is about the
 /// value.
 const VALUE_TYPES: &str = "Null Key Index Bounds Range Type Attribute Cast Arithmetic Division Reference NameError Value Argument \
-    Format Parse Decode Json JSON Valid Syntax Assertion";
+    Format Parse Decode Json JSON Valid Syntax Assertion NoMethod";
 /// Substrings that identify the generic exception types of database drivers, such as `SQLException` or
 /// `OperationalError`. Drivers use these types for any failure.
 const DATABASE_TYPES: &str = "SQL Sql Database Operational Programming Integrity";
@@ -99,15 +100,17 @@ pub(crate) fn host_of(exception: &Exception) -> Option<Host> {
 
 pub(crate) fn without_host(exception: &Exception) -> u64 {
     // The first part keeps these fingerprints apart from each other, and from all former ones.
-    let parts = if exception.custom_fingerprint.is_empty() {
+    let parts = if !exception.custom_fingerprint.is_empty() {
+        ["\0custom", &exception.custom_fingerprint].join("\0")
+    } else if let Some(request) = &exception.request {
+        ["\0request", &request.method, &request.route_pattern, &request.status.to_string()].join("\0")
+    } else {
         let root = Root::of(exception);
         let status = status::find(root.message).unwrap_or("");
         let frames = root.frame_names().join("\n");
         let reason = pattern_of(&exception.reason);
         ["\0computed", root.kind, &frames, &root.source_words(), &root.message_part(), status, &reason]
             .join("\0")
-    } else {
-        ["\0custom", &exception.custom_fingerprint].join("\0")
     };
     xxh3_64(parts.as_bytes())
 }
@@ -138,9 +141,12 @@ impl<'a> Root<'a> {
     }
 
     /// Whether the whole message is part of the fingerprint. It is if there is no type or no application frame, and for Go and
-    /// Rust, whose errors have few types and often carry the stack of the place that logs them.
+    /// Rust, whose errors have few types and often carry the stack of the place that logs them. By default, Monolog names only the
+    /// file of an exception, which is too little as well.
     fn needs_whole_message(&self) -> bool {
+        let has_only_file = matches!(self.own_frames[..], [frame] if frame.function.is_empty());
         self.own_frames.is_empty()
+            || (self.language == Some(Language::Php) && has_only_file)
             || self.kind.is_empty()
             || matches!(self.language, Some(Language::Go | Language::Rust))
     }
@@ -191,15 +197,17 @@ impl<'a> Root<'a> {
         String::new()
     }
 
-    /// Returns the source code that the message quotes: the call on a Java `null`, a key that the Python statement names, or the missing
-    /// property in an anonymous Node function.
+    /// Returns the source code that the message quotes: the call on a Java `null`, a key that the Python statement names, the missing
+    /// property in an anonymous Node function, or the missing method in Ruby.
     fn quoted_code(&self) -> Option<&'a str> {
         let frame = self.own_frames.first()?;
-        let quoted = self.message.split(['"', '\'']).nth(1)?;
+        let quotes: &[char] = if self.language == Some(Language::Ruby) { &['`', '\''] } else { &['"', '\''] };
+        let quoted = self.message.split(quotes).nth(1)?;
         let is_code = match (self.language?, self.kind) {
             (Language::Java, "NullPointerException") => self.message.starts_with("Cannot "),
             (Language::Python, "KeyError") => frame.source.split(['"', '\'']).any(|part| part == quoted),
             (Language::Node, "TypeError") => is_anonymous(frame) && self.message.starts_with("Cannot "),
+            (Language::Ruby, "NoMethodError" | "NameError") => true,
             _ => false,
         };
         is_code.then_some(quoted)
@@ -217,7 +225,7 @@ fn has_raised(frame: &Frame) -> bool {
 }
 
 fn is_anonymous(frame: &Frame) -> bool {
-    let marks = ["lambda$", "$lambda", "$anonfun$", ">b__", "<anonymous>"];
+    let marks = ["lambda$", "$lambda", "$anonfun$", ">b__", "<anonymous>", "{closure}", " in <"];
     frame.function.is_empty() || marks.iter().any(|mark| frame.function.contains(mark))
 }
 
@@ -255,7 +263,9 @@ fn leading_words(message: &str) -> String {
 /// The name of `frame` without the parts that change with a release. The [`former`] fingerprint depends on it too.
 fn stable_name(frame: &Frame, language: Option<Language>) -> String {
     let function = without_generated_numbers(&frame.function);
-    if !function.is_empty() && !matches!(language, Some(Language::Python | Language::Node)) {
+    let needs_file =
+        matches!(language, Some(Language::Python | Language::Node | Language::Ruby | Language::Php));
+    if !function.is_empty() && !needs_file {
         return function;
     }
     // Directory names can contain the release, and bundlers put hashes into file names.

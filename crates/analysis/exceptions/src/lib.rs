@@ -11,8 +11,8 @@ mod evidence;
 mod fields;
 mod fingerprint;
 mod message;
-mod pairs;
 mod pattern;
+mod request;
 mod shape;
 mod stack;
 mod status;
@@ -21,14 +21,15 @@ mod systems;
 mod type_names;
 
 pub use crash::{CRASH_TEXTS, may_be_crash};
-pub use evidence::{Evidence, error_texts};
+pub use evidence::{Evidence, error_texts, has_error_level};
 pub use fields::{FINGERPRINT_FIELD, custom_fingerprint, describes_error, message_of};
 pub use fingerprint::group_number;
-pub use message::has_error_level;
 pub use pattern::{PLACEHOLDER, pattern_of};
+pub use request::FailedRequest;
 pub use shape::push_shape;
 
 use fields::Fields;
+use logline::Line;
 use model::labels::GoQuoted;
 use model::log_fields::{ERROR, ERROR_TYPE, Field, LINES, MESSAGE, MONOLOG_TYPE, STACK_TRACE, is_named};
 use serde::Serialize;
@@ -50,6 +51,8 @@ pub enum Language {
     Go,
     Dotnet,
     Rust,
+    Ruby,
+    Php,
 }
 
 /// One call in a stack trace.
@@ -97,6 +100,10 @@ pub struct Exception {
     pub reason: String,
     /// The value of [`FINGERPRINT_FIELD`]. Unless it is empty, it alone decides the group.
     pub custom_fingerprint: String,
+    /// The request, if the error is only its entry in an access log.
+    pub request: Option<FailedRequest>,
+    /// Whether a logger has written the exception as a warning or an error, which shows that the program has caught it.
+    pub is_logged: bool,
     /// The fingerprints from earlier releases that could not parse this exception in its line. They take the
     /// place of `former_fingerprint` and of the first of `previous_fingerprints`.
     pub unparsed_fingerprints: [Option<u64>; 2],
@@ -144,15 +151,16 @@ impl Exception {
 
     /// Finds an exception in the text or in the JSON or logfmt fields of a log line.
     pub fn from_line(line: &str) -> Option<Self> {
-        let line = message::without_colours(cut(line, TEXT_BYTES_MAX));
-        Self::from_fields_or_text(Fields::parse(&line).as_ref(), &line)
+        let line = Line::parse(cut(line, TEXT_BYTES_MAX).as_bytes());
+        Self::from_fields_or_text(Fields::of(&line).as_ref(), &line)
     }
 
     /// Returns the error of a log line. It is taken from the metadata, or else from the text. Failing both, it is the line's message
     /// without a type.
     pub fn of_log<'a>(line: &str, metadata: impl IntoIterator<Item = (&'a str, &'a str)>) -> Self {
         let metadata = Vec::from_iter(metadata);
-        let mut exception = Self::of_log_pairs(line, &metadata);
+        let parsed_line = Line::parse(cut(line, TEXT_BYTES_MAX).as_bytes());
+        let mut exception = Self::of_log_pairs(&parsed_line, &metadata);
         if exception.language.is_none()
             && let Some(parsed) =
                 structlog::traceback(line, &metadata).and_then(|text| Self::from_text(&text))
@@ -164,25 +172,28 @@ impl Exception {
                 [exception.former_fingerprint(), fingerprint::without_host(&exception)].map(Some);
             exception = Self { unparsed_fingerprints, ..parsed };
         }
+        exception.is_logged = exception.language.is_some() && crash::is_logged(&parsed_line, &metadata);
         exception
-            .with_fingerprint(&fields::fingerprint_in(line))
+            .with_fingerprint(&fields::fingerprint_in(&parsed_line))
             .with_fingerprint(custom_fingerprint(metadata))
     }
 
     /// Looks for the exception in OpenTelemetry's attributes, then in the line, and then in the metadata of
     /// other loggers. If none has a type or a message, the line's own message is used.
-    fn of_log_pairs(line: &str, metadata: &[(&str, &str)]) -> Self {
+    fn of_log_pairs(line: &Line<'_>, metadata: &[(&str, &str)]) -> Self {
+        let fields = Fields::of(line);
+        let of_line = || Self::from_fields_or_text(fields.as_ref(), line);
         let [kind, message, stack_trace] = attribute_parts(&mut metadata.iter().copied());
         let of_attributes = Self::from_parts(kind, message, stack_trace);
         let has_attributes = of_attributes.is_some();
         let mut found = match of_attributes {
             Some(found) if !found.frames.is_empty() => Some(found),
             // Some senders put the type into an attribute and leave the stack trace in the body.
-            Some(found) => Self::from_line(line)
+            Some(found) => of_line()
                 .filter(|own| !own.frames.is_empty())
                 .and_then(|own| Self::from_parts(kind, message, &own.stack_trace))
                 .or(Some(found)),
-            None => Self::from_line(line),
+            None => of_line(),
         };
         // A stack trace in OpenTelemetry's attribute or in the line decides the group, whatever the other metadata say.
         if stack_trace.is_empty() && found.as_ref().is_none_or(|found| found.language.is_none()) {
@@ -198,22 +209,25 @@ impl Exception {
         let mut exception = found.unwrap_or_default();
         if exception.message.is_empty() && exception.kind.is_empty() {
             let (_, error) = ErrorAttributes::new(metadata.iter().copied()).error;
-            exception.message = message::join(&message_of(line), error);
+            let is_bare = exception.language.is_none() && error.is_empty();
+            if let Some(failure) = is_bare.then(|| request::error_of(line, fields.as_ref())).flatten() {
+                return failure;
+            }
+            exception.message = message::join(&fields::message_in(line, fields.as_ref()), error);
         }
         exception
     }
 
     /// Reads the fields of a logger that have become metadata, by the same rules as if they were still in the line.
-    fn from_logger_metadata(line: &str, metadata: &[(&str, &str)]) -> Option<Self> {
-        let line = message::without_colours(cut(line, TEXT_BYTES_MAX));
-        Self::from_fields_or_text(Some(&Fields::with_metadata(&line, metadata)?), &line)
+    fn from_logger_metadata(line: &Line<'_>, metadata: &[(&str, &str)]) -> Option<Self> {
+        Self::from_fields_or_text(Some(&Fields::with_metadata(line, metadata)?), line)
     }
 
     /// Finds the exception in the fields of a structured line, or in `line` itself if there are no fields.
     /// The first stack trace in a stack trace, error or message field decides. Without one, the type and the
     /// error fields do.
-    fn from_fields_or_text(fields: Option<&Fields>, line: &str) -> Option<Self> {
-        let Some(fields) = fields else { return Self::from_text(line) };
+    fn from_fields_or_text(fields: Option<&Fields>, line: &Line<'_>) -> Option<Self> {
+        let Some(fields) = fields else { return Self::from_text(&String::from_utf8_lossy(line.text())) };
         let kind = fields.first(ERROR_TYPE);
         let error = fields.first(ERROR);
         let stacks = fields.all(STACK_TRACE).chain(fields.all(ERROR));
@@ -255,9 +269,12 @@ impl Exception {
             exception.stack_trace = text.trim_end().to_owned();
             return Some(exception);
         }
-        // Without frames, an exception can be told from an ordinary sentence only if its type is qualified or begins the message.
         let message = message::of_text(text);
-        let (kind, rest) = stack::find_header(message)?;
+        if let Some((kind, rest)) = stack::find_ruby_header(&message) {
+            return Self::from_parts(kind, rest, "");
+        }
+        // Without frames, an exception can be told from an ordinary sentence only if its type is qualified or begins the message.
+        let (kind, rest) = stack::find_header(&message)?;
         let is_certain =
             kind.contains('.') || (message.starts_with(kind) && kind != "Error" && kind != "Exception");
         Self::from_parts(kind, rest, "").filter(|_| is_certain && !rest.is_empty())
@@ -284,6 +301,12 @@ impl Exception {
         let of_hosts = || fingerprint::host_of(self).map(|_| with_hosts(false));
         let of_databases = fingerprint::database_message(self).map(|_| with_hosts(true));
         [self.unparsed_fingerprints[1].or_else(of_hosts), of_databases]
+    }
+
+    /// The fingerprints that this error may have had in releases that read less of its `line`. They cost many times more than the
+    /// others, so ask once for each group.
+    pub fn textual_fingerprints(&self, line: &str) -> Vec<u64> {
+        fingerprint::textual::of(self, line)
     }
 
     /// The database or message broker whose client has raised this error, such as `postgresql`.

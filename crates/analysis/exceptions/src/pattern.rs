@@ -3,7 +3,6 @@
 //! For example, `order 17 of "Ann" failed` becomes `order <_> of <_> failed`, and `GET /api/products/hat`
 //! becomes `GET /api/products/<_>`.
 
-use crate::message::DATE_WORDS;
 use crate::{MESSAGE_BYTES_MAX, cut};
 
 /// Stands for a value in a pattern, as in the patterns of logs.
@@ -12,6 +11,10 @@ pub const PLACEHOLDER: &str = "<_>";
 /// Markers in the names of Java classes that are generated at run time. A random or numbered suffix follows each marker.
 pub(crate) const GENERATED_CLASSES: [&str; 7] =
     ["$HibernateProxy", "$ByteBuddy", "$MockitoMock", "_$$_", "$$Enhancer", "$$FastClass", "$$SpringCGLIB"];
+const DATE_WORDS: [&str; 23] = [
+    "Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec", "Mon", "Tue", "Wed",
+    "Thu", "Fri", "Sat", "Sun", "AM", "PM", "UTC", "GMT",
+];
 /// Prefixes of file system paths. Such paths stay in the pattern, because each file is a separate failure.
 const FILE_ROOTS: [&str; 11] =
     ["/var/", "/etc/", "/usr/", "/srv/", "/opt/", "/run/", "/mnt/", "/home/", "/proc/", "/sys/", "/dev/"];

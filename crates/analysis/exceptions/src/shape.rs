@@ -23,7 +23,10 @@ pub fn push_shape(shape: &mut Vec<u8>, text: &[u8]) {
         let word = &shape[word_start..];
         let (before, after) = text.split_at(at);
         if has_digit {
-            if word.len() != 3 || !status::is_at(text, at - 3) {
+            // Access logs have no word that marks their status.
+            let is_failure =
+                matches!(before, [.., b' ' | b'[', b'5', b'0', b'0'..=b'4']) && matches!(byte, b' ' | b']');
+            if !is_failure && (word.len() != 3 || !status::is_at(text, at - 3)) {
                 shape.truncate(word_start);
             }
         } else if word == b"error" {

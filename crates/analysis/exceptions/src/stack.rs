@@ -3,8 +3,16 @@
 mod at_lines;
 mod go;
 mod library;
+mod php;
 mod python;
+mod ruby;
 mod rust;
+
+pub use go::GIN_RECOVERY;
+pub use php::TRACE_HEADING as PHP_TRACE_HEADING;
+pub use ruby::{
+    FRAME_TEXTS as RUBY_FRAME_TEXTS, find_header as find_ruby_header, is_report as is_ruby_report,
+};
 
 use crate::type_names::{is_exception_type, is_type_name};
 use crate::{Cause, Exception, Frame, Language, MESSAGE_BYTES_MAX, NAME_BYTES_MAX, cut};
@@ -18,7 +26,8 @@ type Parser = fn(&str) -> Option<(Language, Vec<Cause>)>;
 
 /// Recognises the stack trace in `text`, which may begin with the prefix of a log line. Leaves `stack_trace` empty.
 pub fn parse(text: &str) -> Option<Exception> {
-    let parsers: [Parser; 4] = [python::parse, rust::parse, go::parse, at_lines::parse];
+    let parsers: [Parser; 7] =
+        [python::parse, rust::parse, go::parse, at_lines::parse, go::parse_gin, ruby::parse, php::parse];
     let (language, chain) = parsers.iter().find_map(|parse| parse(text))?;
     let mut chain = chain.into_iter();
     let Cause { kind, message, frames, .. } = chain.next()?;

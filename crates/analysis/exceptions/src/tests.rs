@@ -1,5 +1,8 @@
 //! The files in `tests/` are the output of Java 17, Python 3.11 and 3.13, Node 20, Go and Rust.
 
+mod corpus;
+mod lines;
+
 use super::*;
 use proptest::prelude::*;
 

@@ -62,8 +62,7 @@ fn header(head: &[&str]) -> Cause {
     let position =
         head.iter().position(at_start).or_else(|| head.iter().position(|line| find_header(line).is_some()));
     let Some(position) = position else {
-        let last =
-            head.iter().rfind(|line| !line.trim().is_empty()).map_or("", |line| message::of_text(line));
+        let last = &message::of_text(head.iter().rfind(|line| !line.trim().is_empty()).unwrap_or(&""));
         let at_start = split_header(last).filter(|(_, message)| !message.is_empty());
         let (kind, message) = find_custom_header(last).or(at_start).unwrap_or(("", last));
         return new_cause(kind, message);

@@ -1,7 +1,9 @@
 //! Stacks of Go: a line with the function, and an indented line with its file.
 
-use super::{new_cause, new_frame, push_frame, split_location};
+use super::{library, new_cause, new_frame, push_frame, split_location};
 use crate::{Cause, Language};
+
+pub const GIN_RECOVERY: &str = " panic recovered:\n";
 
 pub fn parse(text: &str) -> Option<(Language, Vec<Cause>)> {
     if !text.contains(".go:") && !text.starts_with("panic: ") {
@@ -26,6 +28,25 @@ pub fn parse(text: &str) -> Option<(Language, Vec<Cause>)> {
         previous = line;
     }
     (!cause.frames.is_empty() || text.starts_with("panic: ")).then(|| (Language::Go, vec![cause]))
+}
+
+/// Reads the report of Gin's recovery: the request, the value of the panic, and frames such as `/srv/shop.go:21 (0xa04dd1)`. The function
+/// follows on an indented line if the sources are at hand.
+pub fn parse_gin(text: &str) -> Option<(Language, Vec<Cause>)> {
+    let lines = Vec::from_iter(text.split_once(GIN_RECOVERY)?.1.lines());
+    let mut cause = None;
+    for (at, line) in lines.iter().enumerate().skip(1) {
+        let Some((file, number @ Some(_))) = line.split_once(" (0x").map(|(place, _)| split_location(place))
+        else {
+            continue;
+        };
+        let source = lines.get(at + 1).and_then(|next| next.strip_prefix('\t')?.split_once(": "));
+        let mut frame = new_frame(Language::Go, source.map_or("", |(function, _)| function), file, number);
+        // Functions lack their package here, but a path of the standard library begins with it.
+        frame.is_library |= library::contains(Language::Go, file, file);
+        push_frame(cause.get_or_insert_with(|| new_cause("panic", lines[at - 1])), frame);
+    }
+    Some((Language::Go, vec![cause?]))
 }
 
 fn header(text: &str) -> Cause {

@@ -46,6 +46,10 @@ pub fn contains(language: Language, function: &str, file: &str) -> bool {
                 || begins(function, GO_PACKAGES)
                 || is_in(&["/pkg/mod/", "/vendor/", "/usr/local/go/", "@v"])
         }
+        Language::Ruby => file.starts_with("<internal:") || is_in(&["/gems/", "/lib/ruby/", ") "]),
+        Language::Php => {
+            begins(file, "vendor/ phar:") || is_in(&["/vendor/", "\\vendor\\", "/usr/share/php/"])
+        }
         Language::Rust => {
             let is_foreign = begins(function.trim_start_matches('<'), RUST_CRATES)
                 || matches!(function, "main" | "<unknown>");

@@ -8,7 +8,7 @@ pub fn parse(text: &str) -> Option<(Language, Vec<Cause>)> {
     let panic = text.split_once("panicked at ").and_then(|(_, rest)| parse_panic(rest));
     let (mut cause, location) = match (panic, backtrace) {
         (Some((message, location)), _) => (new_cause("panic", message), location),
-        (None, Some(_)) => (new_cause("", message::of_text(text)), ""),
+        (None, Some(_)) => (new_cause("", &message::of_text(text)), ""),
         (None, None) => return None,
     };
     let mut lines = backtrace.unwrap_or("").lines().map(str::trim).peekable();
