@@ -2,6 +2,8 @@
 
 use crate::Request;
 use exceptions::cut;
+use logline::Line;
+use model::log_fields::{LINES, TRACE_ID};
 use model::service::{Place, PlacePart};
 use model::span::{RESOURCE, TraceId};
 use model::{Labels, Signal, semconv};
@@ -14,7 +16,6 @@ pub fn user_attributes() -> impl Iterator<Item = &'static str> {
 
 // Field names in order of precedence, in lower case and without separators.
 const USERS: &[&str] = &["userid", "enduserid", "customerid", "appuserid", "usrid", "username", "user"];
-const TRACES: &[&str] = &["traceid", "oteltraceid"];
 const VERSIONS: &[&str] = &["serviceversion", "appkubernetesioversion", "version"];
 const INSTANCES: &[&str] = &["k8spodname", "pod", "serviceinstanceid", "instance", "hostname", "host"];
 
@@ -45,10 +46,11 @@ impl<'a> Context<'a> {
         let mut buffer = [0; NAME_BYTES_MAX];
         for (name, value) in pairs.filter(|(_, value)| !matches!(*value, "" | "-" | "null")) {
             let name = normalise(name, &mut buffer);
-            for (names, best) in [USERS, VERSIONS, INSTANCES, TRACES].iter().zip(&mut found) {
-                if let Some(rank) =
-                    names.iter().position(|known| known.as_bytes() == name).filter(|rank| *rank < best.0)
-                {
+            let rank_in = |names: &[&str]| names.iter().position(|known| known.as_bytes() == name);
+            let of_trace = TRACE_ID.names(LINES).position(|known| letters_of(known).eq(name.iter().copied()));
+            let ranks = [rank_in(USERS), rank_in(VERSIONS), rank_in(INSTANCES), of_trace];
+            for (rank, best) in ranks.into_iter().zip(&mut found) {
+                if let Some(rank) = rank.filter(|rank| *rank < best.0) {
                     *best = (rank, cut(value, VALUE_BYTES_MAX));
                 }
             }
@@ -66,6 +68,7 @@ impl<'a> Context<'a> {
         let head = cut(line, LINE_BYTES_MAX);
         let tail = &line[cut(line, line.len().saturating_sub(LINE_BYTES_MAX)).len().max(head.len())..];
         let Self { user, trace, .. } = self.or_pairs(&mut pairs_in(head).chain(pairs_in(tail)));
+        let trace = if trace.is_empty() { trace_id_in(head).unwrap_or("") } else { trace };
         Self { user, trace, ..self }
     }
 
@@ -127,10 +130,21 @@ fn values_of(labels: &Labels, part: PlacePart) -> impl Iterator<Item = &str> {
 /// Writes the letters and digits of `name` to `buffer` in lower case, without the resource prefix. For
 /// example, `user_id` and `userId` both become `userid`.
 fn normalise<'b>(name: &str, buffer: &'b mut [u8; NAME_BYTES_MAX]) -> &'b [u8] {
-    let letters = name.strip_prefix(RESOURCE).unwrap_or(name).bytes().filter(u8::is_ascii_alphanumeric);
-    let length =
-        buffer.iter_mut().zip(letters).map(|(slot, letter)| *slot = letter.to_ascii_lowercase()).count();
+    let letters = letters_of(name.strip_prefix(RESOURCE).unwrap_or(name));
+    let length = buffer.iter_mut().zip(letters).map(|(slot, letter)| *slot = letter).count();
     &buffer[..length]
+}
+
+fn letters_of(name: &str) -> impl Iterator<Item = u8> {
+    name.bytes().filter(u8::is_ascii_alphanumeric).map(|letter| letter.to_ascii_lowercase())
+}
+
+/// The trace id that the format of `line` has, as Spring Boot's has one without a name.
+fn trace_id_in(line: &str) -> Option<&str> {
+    let parsed = Line::parse(line.as_bytes());
+    let id = cut(str::from_utf8(parsed.trace_id()?).ok()?, VALUE_BYTES_MAX);
+    let start = line.find(id)?;
+    Some(&line[start..start + id.len()])
 }
 
 /// Finds `name=value`, `"name": "value"` and `TraceID: value` anywhere in a line, without parsing it.

@@ -166,6 +166,8 @@ pub struct GroupStats {
     pub histogram: Histogram,
     pub examples: Option<Box<Examples>>,
     pub language: Option<Language>,
+    /// Whether the occurrences are failed requests in an access log.
+    pub is_request: bool,
     /// Whether the version of some occurrences is known only from a paired span.
     pub needs_spans_for_version: bool,
     system: Option<&'static str>,
@@ -210,6 +212,7 @@ impl GroupStats {
             versions: BTreeMap::new(),
             examples: None,
             language: exception.language,
+            is_request: exception.request.is_some(),
             needs_spans_for_version: false,
             system: exception.system(),
             kind: exception.kind.clone(),

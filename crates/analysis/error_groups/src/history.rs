@@ -43,10 +43,12 @@ impl History {
         is_complete && self.has_begun(group, collector.range())
     }
 
-    /// Whether no occurrence before `range` was found, although the service had data.
+    /// Whether no occurrence before `range` was found, although the service had data. Failed requests never count, because one
+    /// outage fails all routes, and because earlier releases have stored their lines without a level.
     pub fn has_begun(&self, group: &GroupStats, range: TimeRange) -> bool {
         let since_ns = self.data_since_ns.get(&(group.signal, group.service.clone()));
-        group.first.ts_ns >= range.start_ns
+        !group.is_request
+            && group.first.ts_ns >= range.start_ns
             && since_ns.is_some_and(|since_ns| since_ns.saturating_add(QUIET_NS) <= group.first.ts_ns)
     }
 
@@ -119,6 +121,7 @@ impl Reader {
         {
             let undecided = collector.groups.values().filter(|group| {
                 group.signal == signal
+                    && !group.is_request
                     && group.first.ts_ns >= range.start_ns
                     && !history.has_begun(group, range)
             });

@@ -2,7 +2,7 @@
 
 use crate::Query;
 use crate::services::Condition;
-use exceptions::{ErrorAttributes, Exception, PLACEHOLDER, cut, pattern_of};
+use exceptions::{ErrorAttributes, Exception, FailedRequest, PLACEHOLDER, cut, pattern_of};
 use model::labels::GoQuoted;
 use model::{DETECTED_LEVEL, LabelsRef, Signal};
 
@@ -59,6 +59,9 @@ pub fn log_selector(service: &str, conditions: &[Condition<'_>]) -> String {
 /// line.
 pub fn of_line(service: &str, exception: &Exception, line: &str, metadata: LabelsRef<'_>) -> Query {
     let mut text = log_selector(service, &[]);
+    if let Some(request) = &exception.request {
+        return Query { language: "logql", text: text + &request_stages(request) };
+    }
     let function = own_function(exception);
     let literal = longest_literal(&exception.message);
     let kind = exception.kind.as_str();
@@ -94,6 +97,22 @@ pub fn of_line(service: &str, exception: &Exception, line: &str, metadata: Label
         filters += &format!(" | {DETECTED_LEVEL}={}", GoQuoted(level));
     }
     Query { language: "logql", text: text + &filters }
+}
+
+/// The stages that find the lines of `request` in an access log.
+fn request_stages(request: &FailedRequest) -> String {
+    let FailedRequest { method, route_pattern, status } = request;
+    let mut stages = format!(r#" |= "{status}" | parse | status="{status}""#);
+    if !method.is_empty() {
+        stages += &format!(" | method={}", GoQuoted(method));
+    }
+    if route_pattern.contains(PLACEHOLDER) {
+        let pieces = Vec::from_iter(route_pattern.split(PLACEHOLDER).map(regex_syntax::escape));
+        stages += &format!(" | route=~{}", GoQuoted(&pieces.join(".*")));
+    } else if !route_pattern.is_empty() {
+        stages += &format!(" | route={}", GoQuoted(route_pattern));
+    }
+    stages
 }
 
 /// Builds the TraceQL query for an exception event. `kind` and `message` are the attributes of the event.

@@ -249,7 +249,7 @@ impl Reader {
             let has_returned = regressed_mark_ms(group)
                 .is_some_and(|ms| known.is_none_or(|known| known.regressed_mark_ms != Some(ms)));
             let may_be_open = group.mark.is_none() || marks::inherited(marks, &group.aliases).is_some();
-            group.count > 0 && (has_returned || (known.is_none() && may_be_open))
+            group.count > 0 && (has_returned || (known.is_none() && may_be_open && !group.is_request))
         });
         let (mut collector, history) = self.look_back(collector, LOOK_BACK_PATIENCE_NS).await?;
         // Continuing without a look-back would record the groups as known, and their alerts would be lost.

@@ -69,15 +69,22 @@ impl Collector {
         let oldest = (report.evidence != Evidence::Crash).then(|| exception.former_fingerprint());
         let [of_hosts, of_databases] = exception.previous_fingerprints();
         let formers = [oldest, of_hosts, of_databases].map(|one| Some(group_number(&service.name, one?)));
-        let number = self
-            .merged_key(report.origin, error, formers)
-            .unwrap_or_else(|| id::in_place(error, *place_hash));
+        let own_number = id::in_place(error, *place_hash);
+        // These numbers are expensive, so they are computed only for a new group, or to find a merged one.
+        let is_new_group = !self.is_looking_back && !self.groups.contains_key(&own_number);
+        let mut all_formers = Vec::from_iter(formers.into_iter().flatten());
+        if is_new_group || !self.merged_keys.is_empty() {
+            let [.., line] = report.texts;
+            let textual = exception.textual_fingerprints(line);
+            all_formers.extend(textual.into_iter().map(|one| group_number(&service.name, one)));
+        }
+        let number = self.merged_key(report.origin, error, &all_formers).unwrap_or(own_number);
         // A former number is needed if it was requested in detail or has a mark. The group then keeps it even
         // beyond `FORMERS_MAX`.
         let is_asked = |own: u64| self.detailed.iter().any(|detailed| id::related(*detailed).contains(&own));
-        let is_detailed = is_asked(number) || formers.into_iter().flatten().any(is_asked);
-        let needs = formers
-            .map(|one| one.map(|former| (former, is_asked(former) || marks::is_marked(&self.marks, former))));
+        let is_detailed = is_asked(number) || all_formers.iter().copied().any(is_asked);
+        let need = |former: u64| (former, is_asked(former) || marks::is_marked(&self.marks, former));
+        let needs = Vec::from_iter(all_formers.into_iter().map(need));
         if !self.is_looking_back && !self.groups.contains_key(&number) {
             let usage = self.usage.get_mut(key)?;
             // Groups that match the search get a second share, which the other groups cannot use up.
@@ -103,7 +110,7 @@ impl Collector {
             group.examples = Some(Box::default());
             self.detailed_count += 1;
         }
-        for (former, is_needed) in needs.into_iter().flatten() {
+        for (former, is_needed) in needs {
             let Some(group) = self.groups.get_mut(&number) else { break };
             let has_room = !self.is_looking_back && group.formers.len() < FORMERS_MAX;
             if (has_room || is_needed) && group.formers.insert(former) {
@@ -115,10 +122,10 @@ impl Collector {
 
     /// Returns the key of the joined group into which a user has merged `error` or one of its former numbers,
     /// if any.
-    fn merged_key(&self, origin: &Origin<'_>, error: u64, formers: [Option<u64>; 3]) -> Option<u64> {
+    fn merged_key(&self, origin: &Origin<'_>, error: u64, formers: &[u64]) -> Option<u64> {
         let service =
             self.services.as_ref().filter(|_| !self.merged_keys.is_empty())?.find(&origin.service)?;
-        let mut numbers = formers.into_iter().flatten().chain([error]);
+        let mut numbers = formers.iter().copied().chain([error]);
         let (_, target) = numbers.find_map(|number| self.merges.find(&service.aliases(number)))?;
         self.merged_keys.get(&(target, origin.key)).copied()
     }

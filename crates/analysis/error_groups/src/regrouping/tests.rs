@@ -174,3 +174,27 @@ async fn the_query_of_a_database_error_names_its_reason() {
     assert!(list.errors[0].query.text.ends_with(r#"failed: wrong password for""#), "{:?}", list.errors);
     assert_eq!(list.errors[0].system, Some("postgresql"));
 }
+
+#[tokio::test]
+async fn a_mark_from_when_a_message_had_a_part_of_its_header_still_applies() {
+    let line = "2027/01/10 01:50:55 [error] 15#15: *8 connect() failed";
+    let upgraded = Installation::new("{}", &[(90, line), (3, line)]).await;
+    let former =
+        exceptions::Exception { message: "15#15: *8 connect() failed".to_owned(), ..Default::default() };
+    let id = former.group_id("shop");
+    upgraded.store.set(&Tenant::single(), Subject::Error, &id, crate::MarkState::Ignored, "").await.unwrap();
+    assert_eq!(upgraded.states(&last_hour()).await, ["connect() failed Ignored"]);
+}
+
+#[tokio::test]
+async fn errors_that_were_stored_without_a_level_and_failed_requests_begin_no_alert() {
+    let celery = "[2027-01-10 01:53:09,573: ERROR/MainProcess] no broker";
+    let request = r#"10.0.0.1 - - [10/Jan/2027:01:50:55 +0000] "GET /users/17 HTTP/1.1" 502 157"#;
+    let upgraded = Installation::new("{}", &[(3, celery), (3, request), (3, "fresh")]).await;
+    upgraded.world.line("shop", ago(90), celery, &[("detected_level", "unknown")]).await;
+    assert_eq!(upgraded.alerts().await, ["fresh"]);
+    let list = upgraded.world.reader.list(&last_hour(), &Marks::new()).await.unwrap();
+    let failure = list.errors.iter().find(|one| one.message == "GET /users/{id} answered 502").unwrap();
+    let stages = r#"| parse | status="502" | method="GET" | route="/users/{id}""#;
+    assert!(failure.query.text.ends_with(stages), "{failure:?}");
+}
