@@ -1,7 +1,9 @@
 //! Expressions of rules. A group may mix LogQL, PromQL and TraceQL metrics; the language follows from the text.
 
 mod absence;
+mod table;
 
+use base::unit::MINUTE_NS;
 use base::{Error, Result};
 use model::Matcher;
 use query::join::Language;
@@ -13,7 +15,7 @@ use query::{logql, promql, traceql};
 
 #[derive(Clone, Debug)]
 pub struct Expression {
-    /// Text as written.
+    /// Text as written, except that a LogQL table has become its metric query.
     pub text: String,
     pub syntax: Syntax,
 }
@@ -63,14 +65,22 @@ impl Expression {
         }
     }
 
-    /// Parses an expression and detects its language.
+    /// Parses an expression that belongs to no group. A LogQL table covers a minute.
+    ///
+    /// # Errors
+    /// The errors of [`Expression::parse_with_window`].
+    pub fn parse(text: &str, ambiguous: Ambiguous) -> Result<Self> {
+        Self::parse_with_window(text, ambiguous, MINUTE_NS)
+    }
+
+    /// Parses an expression and detects its language. A LogQL table names no range, and covers `window_ns`.
     ///
     /// Valid PromQL is taken as PromQL if all its selectors name a metric, or if `ambiguous` says so.
     /// Otherwise the order of preference is a LogQL metric query, PromQL, and TraceQL metrics.
     ///
     /// # Errors
     /// [`base::ErrorKind::Invalid`] with the error of the most likely language.
-    pub fn parse(text: &str, ambiguous: Ambiguous) -> Result<Self> {
+    pub fn parse_with_window(text: &str, ambiguous: Ambiguous, window_ns: i64) -> Result<Self> {
         let with = |syntax| {
             let expression = Self { text: text.to_owned(), syntax };
             query::join::check(expression.language(), text).map(|()| expression)
@@ -85,6 +95,9 @@ impl Expression {
         let logql = logql::parse(text);
         match (logql, promql) {
             (Ok(LogExpr::Metric(_)), _) => with(Syntax::LogQl),
+            (Ok(LogExpr::Table(table)), _) => {
+                Self::parse_with_window(&table::metric_query(&table, window_ns)?, Ambiguous::LogQl, window_ns)
+            }
             (_, Ok(expr)) => {
                 check_type(&expr)?;
                 with(Syntax::PromQl(Box::new(expr)))

@@ -240,15 +240,16 @@ impl Group {
             Origin::File | Origin::PrometheusApi => Ambiguous::PromQl,
             Origin::LokiApi => Ambiguous::LogQl,
         };
-        let rules = definition.rules.iter().map(|rule| ParsedRule::new(&definition, rule, ambiguous));
+        let interval_ns = definition.interval.map_or(defaults.interval_ns, |interval| interval.ns());
+        // Samples have a resolution of a millisecond.
+        let interval_ns = interval_ns.max(1_000_000);
+        let rules =
+            definition.rules.iter().map(|rule| ParsedRule::new(&definition, rule, ambiguous, interval_ns));
         let rules = rules.collect::<Result<_>>()?;
         let source_tenants = match definition.source_tenants.as_slice() {
             [] => vec![key.tenant.clone()],
             tenants => tenants.iter().map(|tenant| Tenant::new(tenant)).collect::<Result<_>>()?,
         };
-        let interval_ns = definition.interval.map_or(defaults.interval_ns, |interval| interval.ns());
-        // Samples have a resolution of a millisecond.
-        let interval_ns = interval_ns.max(1_000_000);
         let status = Mutex::default();
         let erasures = OnceLock::new();
         let has_erasure = Notify::new();
@@ -402,7 +403,7 @@ impl Group {
 }
 
 impl ParsedRule {
-    fn new(group: &RuleGroup, rule: &Rule, ambiguous: Ambiguous) -> Result<Self> {
+    fn new(group: &RuleGroup, rule: &Rule, ambiguous: Ambiguous, interval_ns: i64) -> Result<Self> {
         let mut definition = rule.clone();
         for (name, value) in &group.labels {
             definition.labels.entry(name.clone()).or_insert_with(|| value.clone());
@@ -420,7 +421,8 @@ impl ParsedRule {
         };
         let is_paused = is_set(PAUSED);
         let keep_firing_ns = if is_paused { 0 } else { rule.keep_firing_for.ns() };
-        let expression = Expression::parse(&separate_by_owner(&mut definition, &group.policy()), ambiguous)?;
+        let text = separate_by_owner(&mut definition, &group.policy());
+        let expression = Expression::parse_with_window(&text, ambiguous, interval_ns)?;
         let reads_logs_or_spans = sources(&expression).iter().any(|source| source.signal.has_events());
         let reports_events = reads_logs_or_spans && rule.is_alert() && rule.hold.is_zero();
         Ok(Self {

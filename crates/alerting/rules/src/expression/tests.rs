@@ -18,6 +18,7 @@ fn the_text_tells_the_language() {
         ("count({job=\"shop\"})", "PromQL"),
         ("sum(rate({app=\"shop\"}[5m])) > 5", "LogQL"),
         ("sum by (app) (count_over_time({app=\"shop\"} |= \"error\" [5m])) > 0", "LogQL"),
+        ("{app=\"shop\"} | parse | stats count() by (route)", "LogQL"),
         ("{ status = error } | rate() by(resource.service.name)", "TraceQL"),
     ] {
         assert_eq!(language(text), expected, "{text}");
@@ -43,6 +44,8 @@ fn errors_are_those_of_the_likely_language() {
         ("up[5m]", "range vector"),
         ("\"text\"", "string"),
         ("{app=\"shop\"} |= \"error\"", "count"),
+        ("{app=\"shop\"} | stats count(), max(took)", "a rule for each statistic"),
+        ("{app=\"shop\"} | stats count() by (path) | sort by (path) | limit 1", "sorted by the label path"),
         ("{ status = error }", "metrics function"),
         ("rate({app=\"shop\"} |! \"x\" [5m])", "parse error"),
         ("", "parse error"),

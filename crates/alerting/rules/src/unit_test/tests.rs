@@ -95,6 +95,74 @@ async fn rules_on_log_lines_are_tested_with_streams() {
 }
 
 #[tokio::test]
+async fn a_rule_with_stats_covers_the_interval_of_its_group() {
+    let rules = r#"
+groups:
+  - name: tables
+    interval: 2m
+    rules:
+      - record: failures
+        expr: '{app="shop"} | parse | status >= 500 | stats count() by (route)'
+      - alert: Failing
+        expr: '{app="shop"} | parse | status >= 500 | stats count() by (route) | count > 3'
+"#;
+    let file = r#"
+rule_files: [rules.yml]
+evaluation_interval: 2m
+tests:
+  - interval: 1m
+    input_streams:
+      - {stream: '{app="shop"}', line: route=/a status=500, values: '_ 2x9'}
+      - {stream: '{app="shop"}', line: route=/b status=503, values: '_ 1x9'}
+      - {stream: '{app="shop"}', line: route=/c status=200, values: '_ 5x9'}
+    alert_rule_test:
+      - {eval_time: 4m, alertname: Failing, exp_alerts: [{exp_labels: {route: /a}}]}
+    promql_expr_test:
+      - expr: failures
+        eval_time: 4m
+        exp_samples: [{labels: 'failures{route="/a"}', value: 4}, {labels: 'failures{route="/b"}', value: 2}]
+"#;
+    assert_eq!(run_with_rules(rules, file, |_| true).await, [""; 0]);
+}
+
+#[tokio::test]
+async fn the_rows_of_a_table_are_samples() {
+    let lines = r#"
+  - interval: 1m
+    input_streams:
+      - {stream: '{app="shop"}', line: path=a took=1 size=2KB, values: '1x5'}
+      - {stream: '{app="shop"}', line: path=a took=3000ms, values: '1x5'}
+      - {stream: '{app="shop"}', line: path=a took=slow, values: '1x5'}
+      - {stream: '{app="shop"}', line: path=b, values: '1x5'}
+    promql_expr_test:
+"#;
+    for (stages, labels, value) in [
+        ("stats count()", "", 4),
+        ("json | stats count()", "", 4),
+        ("stats count(took)", "", 3),
+        ("stats unique(path)", "", 2),
+        ("stats sum(took) by (path)", "path=\"a\"", 4),
+        ("stats sum(size)", "", 2000),
+        ("stats avg(took)", "", 2),
+        ("stats min(took)", "", 1),
+        ("stats stddev(took)", "", 1),
+        ("stats median(took)", "", 2),
+        ("stats max(took) as slow | slow > 2s", "", 3),
+        ("stats count() by (path) | count > 0 | count < 2", "path=\"b\"", 1),
+        ("stats count() by (path) | count > 9 or count == 3", "path=\"a\"", 3),
+        ("stats count() by (path) | limit 1", "path=\"a\"", 3),
+        ("stats count() by (path) | sort by (count) | limit 1", "path=\"b\"", 1),
+        ("stats count(took) by (path) | count_took == 0", "path=\"b\"", 0),
+        ("path=\"c\" | stats count() | count < 1", "", 0),
+    ] {
+        let expr = format!("{{app=\"shop\"}} | logfmt | {stages}");
+        let sample = format!("{{labels: '{{{labels}}}', value: {value}}}");
+        let tests = format!("{lines}      - {{expr: '{expr}', eval_time: 3m, exp_samples: [{sample}]}}\n");
+        assert_eq!(run_tests(&tests).await, [""; 0], "{stages}");
+    }
+}
+
+#[tokio::test]
 async fn a_case_can_begin_at_any_time() {
     for start in ["1609459200", "\"2021-01-01T00:00:00Z\""] {
         let tests = format!(

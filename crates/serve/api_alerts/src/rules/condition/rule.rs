@@ -100,10 +100,15 @@ impl SplitRule {
     }
 
     fn parse_plain(plain: String, ambiguous: Ambiguous) -> Result<Self> {
-        let expression = Expression::parse(&mcp::variables::with_placeholders(&plain), ambiguous)?;
+        let text = mcp::variables::with_placeholders(&plain);
+        let expression = Expression::parse(&text, ambiguous)?;
         let root = Node::of(&expression);
         let language = expression.language();
-        Ok(Self { written: plain.clone(), plain, root, language, fires_without_data: false })
+        let written = plain.clone();
+        // The places in `root` refer to the metric query that a table has become.
+        let is_table = expression.text != text;
+        let plain = if is_table { expression.text } else { plain };
+        Ok(Self { written, plain, root, language, fires_without_data: false })
     }
 
     fn ambiguous(&self) -> Ambiguous {
