@@ -2,7 +2,7 @@
 
 use super::rows::Row;
 use crate::time::{DateLayout, parse};
-use logline::time::own::own_time_of;
+use logline::time::json::own_time_of;
 use serde_json::Value;
 
 /// A longer cell is no name of a column.
