@@ -18,13 +18,19 @@ pub const POINTS: Readers = Readers(2);
 pub const LINES: Readers = Readers(4);
 /// Selects the names that the agent reads when it decides which log lines to hold back or drop.
 pub const AGENT: Readers = Readers(8);
+/// Selects the names for the time of a line that applications also use for their own data. They count only where the place of the
+/// time is learned from many lines of a file.
+pub const FILES: Readers = Readers(16);
+/// Selects the names for the time of a line that also count in nested objects, as in exports and Windows events.
+pub const NESTED: Readers = Readers(32);
 
 const ALL: Readers = SERVER.and(AGENT);
 const SERVER: Readers = DOCUMENTS.and(POINTS).and(LINES);
 
 impl Readers {
     /// Returns the union of both sets.
-    const fn and(self, other: Self) -> Self {
+    #[must_use]
+    pub const fn and(self, other: Self) -> Self {
         Self(self.0 | other.0)
     }
 }
@@ -77,22 +83,45 @@ pub const UNCERTAIN_TIMES: [&str; 3] = ["Timestamp", "datetime", "asctime"];
 
 /// The time of a record.
 pub const TIME: Field = Field(&[
-    ("@timestamp", ALL),
-    ("_time", ALL),
-    ("timestamp", ALL),
-    ("time", ALL),
-    ("ts", ALL),
+    ("@timestamp", ALL.and(NESTED)),
+    ("_time", ALL.and(NESTED)),
+    ("timestamp", ALL.and(NESTED)),
+    ("time", ALL.and(NESTED)),
+    ("ts", ALL.and(NESTED)),
     ("timereported", ALL),
-    ("date", ALL),
-    ("@t", ALL),
+    // Fluent Bit sends the time under this name. In a file it is more often data, so it ranks lower there.
+    ("date", DOCUMENTS),
+    ("@t", ALL.and(NESTED)),
+    ("t", LINES),
     ("Timestamp", ALL),
     ("datetime", ALL),
+    ("date", FILES),
+    ("eventTime", FILES),
+    ("event_time", FILES),
     ("timeMillis", ALL),
-    (LOG4J_SECONDS, ALL),
-    ("record.time.timestamp", ALL),
+    (LOG4J_SECONDS, DOCUMENTS),
+    ("record.time.timestamp", DOCUMENTS),
     ("ISODATE", ALL),
-    // Python writes `asctime` without a time zone, so any other field takes precedence.
+    // Python writes `asctime` without a time zone, so any other field of a document takes precedence.
     ("asctime", ALL),
+    ("log_time", LINES),
+    ("logTime", LINES),
+    ("timestampMs", LINES),
+    ("instant", LINES),
+    ("TimeCreated", LINES.and(NESTED)),
+    ("TimeGenerated", LINES),
+    ("SystemTime", LINES.and(NESTED)),
+    ("__REALTIME_TIMESTAMP", LINES),
+    ("EdgeStartTimestamp", LINES),
+    ("requestReceivedTimestamp", LINES),
+    ("creationTime", FILES),
+    ("published", FILES),
+    ("created_at", FILES),
+    ("createdAt", FILES),
+    ("start_time", FILES),
+    ("time_iso8601", LINES),
+    ("time_local", LINES),
+    ("msec", LINES),
 ]);
 
 /// The default of `log_level_fields`, which is the same as in Loki. Grafana reads this list from the server.

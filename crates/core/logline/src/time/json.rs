@@ -4,58 +4,8 @@ use super::parse::{DateLayout, UNIX_SECONDS, WrittenTime, parse};
 use super::zone::WrittenZone;
 use crate::json::members;
 use base::unit::SECOND_NS;
+use model::log_fields::{FILES, LINES, NESTED, Readers, TIME};
 
-/// Names of fields that hold the time of a line, in lower case. If a line has several, the one that comes
-/// first in this list is used.
-const FIELDS: &[&str] = &[
-    "@timestamp",
-    "timestamp",
-    "time",
-    "ts",
-    "@t",
-    "_time",
-    "t",
-    "datetime",
-    "date",
-    "eventtime",
-    "event_time",
-    "asctime",
-    "log_time",
-    "logtime",
-    "timemillis",
-    "timestampms",
-    "instant",
-    "timecreated",
-    "timegenerated",
-    "systemtime",
-    "__realtime_timestamp",
-    "edgestarttimestamp",
-    "requestreceivedtimestamp",
-    "creationtime",
-    "published",
-    "created_at",
-    "createdat",
-    "start_time",
-    "time_iso8601",
-    "time_local",
-    "msec",
-];
-/// Names in the list above that applications also use for their own data, so that a field with such a name can have any time.
-const DATA_FIELDS: &[&str] = &[
-    "date",
-    "eventtime",
-    "event_time",
-    "creationtime",
-    "published",
-    "created_at",
-    "createdat",
-    "start_time",
-];
-/// This many names from the start of the list above are also searched in nested objects. In a nested object,
-/// the other names may not refer to the time of the line.
-const NESTED_FIELDS: usize = 6;
-/// Fields that hold the time as an attribute, as in Windows events.
-const ATTRIBUTE_FIELDS: &[&str] = &["systemtime", "timecreated"];
 /// Maximum depth of nested objects to search.
 const DEPTH_MAX: usize = 4;
 
@@ -68,25 +18,21 @@ pub fn time_of(line: &[u8]) -> Option<WrittenTime> {
 /// Returns the time in a top-level field of `line`. A time without a date is combined with the field `date`,
 /// if there is one.
 pub fn own_time_of(line: &[u8]) -> Option<WrittenTime> {
-    let time =
-        best_time(line, |name| FIELDS.iter().position(|field| name.eq_ignore_ascii_case(field.as_bytes())))?;
+    let time = best_time(line, LINES.and(FILES))?;
     let date = (time.layout == DateLayout::NoDate).then(|| midnight_of_date(line)).flatten();
     Some(date.map_or(time, |date| WrittenTime { ns: time.ns, zone: time.zone, ..date }))
 }
 
-/// Returns the time in a top-level field of `line`, ignoring the `DATA_FIELDS`, which may hold application
-/// data.
+/// Returns the time in a top-level field of `line`, ignoring the fields that may hold application data.
 pub fn logged_time_of(line: &[u8]) -> Option<WrittenTime> {
-    best_time(line, |name| {
-        let rank = FIELDS.iter().position(|field| name.eq_ignore_ascii_case(field.as_bytes()))?;
-        (!DATA_FIELDS.contains(&FIELDS[rank])).then_some(rank)
-    })
+    best_time(line, LINES)
 }
 
 /// The start of the day in the field `date` of `line`.
 fn midnight_of_date(line: &[u8]) -> Option<WrittenTime> {
     let (_, value) = members(line).find(|(name, _)| name.eq_ignore_ascii_case(b"date"))?;
-    let text = [value.strip_prefix(b"\"")?.strip_suffix(b"\"")?, b" 00:00:00"].concat();
+    let [b'"', date @ .., b'"'] = value else { return None };
+    let text = [date, b" 00:00:00"].concat();
     parse(&text).filter(|(_, length)| *length == text.len()).map(|(time, _)| time)
 }
 
@@ -94,18 +40,14 @@ fn nested_time_of(line: &[u8], depth: usize) -> Option<WrittenTime> {
     if depth == DEPTH_MAX {
         return None;
     }
-    let rank_of = |name: &[u8]| {
-        let fields = FIELDS[..NESTED_FIELDS].iter().chain(ATTRIBUTE_FIELDS);
-        fields.into_iter().position(|field| name.eq_ignore_ascii_case(field.as_bytes()))
-    };
-    let objects = members(line).map(|(_, value)| value).filter(|value| value.starts_with(b"{"));
-    objects
-        .filter_map(|object| best_time(object, rank_of).or_else(|| nested_time_of(object, depth + 1)))
-        .next()
+    let mut objects = members(line).map(|(_, value)| value).filter(|value| value.starts_with(b"{"));
+    objects.find_map(|object| best_time(object, NESTED).or_else(|| nested_time_of(object, depth + 1)))
 }
 
-/// The time in the member of `line` with the lowest rank.
-fn best_time(line: &[u8], rank_of: impl Fn(&[u8]) -> Option<usize>) -> Option<WrittenTime> {
+/// The time in the member of `line` whose name comes first among those of `readers`, ignoring case.
+fn best_time(line: &[u8], readers: Readers) -> Option<WrittenTime> {
+    let rank_of =
+        |name: &[u8]| TIME.names(readers).position(|known| name.eq_ignore_ascii_case(known.as_bytes()));
     let mut best: Option<(usize, WrittenTime)> = None;
     for (name, value) in members(line) {
         if let Some(rank) = rank_of(name).filter(|rank| best.is_none_or(|(best, _)| *rank < best))
@@ -131,7 +73,8 @@ fn time_in_value(value: &[u8], depth: usize) -> Option<WrittenTime> {
             parse(date.unwrap_or(text)).map(|(time, _)| time)
         }
         b'{' if depth < DEPTH_MAX => {
-            let mut time = time_in_value(members(value).next()?.1, depth + 1)?;
+            let (_, first) = members(value).next()?;
+            let mut time = time_in_value(first, depth + 1)?;
             // log4j2 writes {"epochSecond":…,"nanoOfSecond":…}.
             let nanoseconds = members(value).find(|(name, _)| *name == b"nanoOfSecond");
             let digits = nanoseconds.map_or(&b""[..], |(_, value)| value).iter().take(9);
@@ -146,7 +89,8 @@ fn time_in_value(value: &[u8], depth: usize) -> Option<WrittenTime> {
             if !number.iter().any(|byte| matches!(byte, b'e' | b'E')) {
                 return parse(number).map(|(time, _)| time).filter(|time| time.layout == DateLayout::Unix);
             }
-            let number: f64 = std::str::from_utf8(number).ok()?.parse().ok()?;
+            let text = str::from_utf8(number).ok()?;
+            let number: f64 = text.parse().ok()?;
             // The number has an exponent. Try seconds, milliseconds, microseconds and nanoseconds; a number
             // that is no plausible Unix time in any of these units is taken for a duration.
             let seconds = [1.0, 1e3, 1e6, 1e9].map(|unit| number / unit);

@@ -338,7 +338,7 @@ impl Cursor<'_> {
     /// Parses the rest of `2026-12-20 …` or `2026. 12. 20. …` after the year.
     fn year_first(&mut self, year: i32, separator: u8) -> Option<WrittenTime> {
         self.separator(separator);
-        let month = if self.peek().is_ascii_digit() { self.short_number()? } else { self.month()? };
+        let month = if self.peek().is_ascii_digit() { self.short_number() } else { self.month() }?;
         if self.peek() != separator {
             return None;
         }
@@ -622,7 +622,7 @@ impl Cursor<'_> {
         // Java and browsers put a non-breaking space before the marker.
         let gap = [" ", "\u{202f}", "\u{a0}"].iter().find(|gap| self.rest().starts_with(gap.as_bytes()));
         let start = self.at + gap.map_or(0, |gap| gap.len());
-        let (is_afternoon, length) = names::half_of_day(self.text.get(start..)?)?;
+        let (is_afternoon, length) = self.text.get(start..).and_then(names::half_of_day)?;
         let next = self.text.get(start + length);
         let is_end = zone::is_word_end(next) && !next.is_some_and(|byte| is_letter(*byte));
         is_end.then(|| {
