@@ -1,5 +1,7 @@
 //! Recognises the lines of stack traces and crashes by their form. [`crate::joining`] decides which entry they belong to.
 
+use crate::scan::word;
+
 /// Line prefixes in stack traces of Java, Python, .NET, Go, Rust, PHP, Ruby, Node.js, Elixir, Lua, Haskell, Dart and PL/SQL. Such a line is
 /// never a log message of its own.
 const TRACE_STARTS: &[&[u8]] = &[
@@ -87,6 +89,7 @@ pub(crate) fn is_trace_line(line: &[u8]) -> bool {
             TRACE_STARTS.iter().any(|start| line.starts_with(start))
                 || (line.starts_with(b"goroutine ") && line.ends_with(b"]:"))
                 || is_ruby_frame(line)
+                || is_gin_frame(line)
         }
     }
 }
@@ -107,11 +110,39 @@ fn is_ruby_frame(line: &[u8]) -> bool {
         && words.next().is_some_and(|method| memchr::memmem::find(method, b"': ").is_none())
 }
 
+/// Whether `line` is a frame of a panic that Gin has recovered from, such as `/srv/shop/main.go:21 (0xa04dd1)`.
+fn is_gin_frame(line: &[u8]) -> bool {
+    let Some(frame) = line.strip_suffix(b")") else { return false };
+    let (place, address) = frame.split_at(word(frame, b' ').len());
+    let address = address.strip_prefix(b" (0x");
+    address.is_some_and(|digits| digits.iter().all(u8::is_ascii_hexdigit)) && place.contains(&b':')
+}
+
+/// Whether `line` is one of the errors that Gin lists below `first`, a line of its access log.
+pub(crate) fn is_error_of_request(first: &[u8], line: &[u8]) -> bool {
+    first.starts_with(b"[GIN] ") && line.starts_with(b"Error #")
+}
+
 /// Whether `line` starts a Ruby crash or one of its causes, such as ``/srv/shop.rb:3:in `pay': no card
 /// (KeyError)``.
 pub(crate) fn is_ruby_exception(line: &[u8]) -> bool {
     line.split(|byte| *byte == b' ').next().is_some_and(|place| place.ends_with(b":in"))
         && memchr::memmem::find(line, b"': ").is_some()
+}
+
+/// If `line` announces an exception of Rails, returns its tags, such as the id of the request. They can be empty. Such a line has two
+/// spaces for a message, and Rails repeats the tags before each line of the exception.
+pub(crate) fn rails_tags(line: &[u8]) -> Option<&[u8]> {
+    let head = line.strip_suffix(b"  ")?;
+    let tags = match head {
+        [b'E' | b'F', b',', b' ', b'[', ..] => {
+            let end = memchr::memmem::find(head, b": ")?;
+            head[end + 1..].trim_ascii()
+        }
+        [b'[', ..] => head.trim_ascii_end(),
+        _ => return None,
+    };
+    matches!(tags, [] | [b'[', .., b']']).then_some(tags)
 }
 
 /// Whether `line` names a function in a trace of Go: `main.(*Cart).add({0x1, 0x2})`, or `main.main` as zap writes it.

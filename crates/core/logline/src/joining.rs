@@ -11,10 +11,12 @@
 
 use crate::continuation::{
     REPORT_END, REPORT_START, begins_banner, begins_crash, begins_report, begins_traceback, begins_with_tag,
-    closes_bracket, ends_trace, exception_name, is_drawing, is_go_function, is_ruby_exception,
-    is_script_location, is_trace_line, links_tracebacks, repeats_header, type_name,
+    closes_bracket, ends_trace, exception_name, is_drawing, is_error_of_request, is_go_function,
+    is_ruby_exception, is_script_location, is_trace_line, links_tracebacks, rails_tags, repeats_header,
+    type_name,
 };
 use crate::header::{Header, has_header, is_header_of};
+use crate::time::parse::parse;
 use model::colours;
 
 /// The header of an entry lies within this many bytes.
@@ -56,6 +58,8 @@ pub enum Part {
         /// How many more lines the message may have.
         lines_left: u8,
     },
+    /// The request and the message of a panic that Gin has recovered from. They can be any text, and the frames follow.
+    Recovery,
     /// The frames of a Python traceback. The exception comes after them.
     Traceback,
     /// The sentence that announces the next traceback of a chain.
@@ -81,8 +85,10 @@ impl Part {
             Self::Query
         } else if is_script_location(line) {
             Self::Location
-        } else if line.starts_with(b"Exception in thread \"") {
+        } else if line.starts_with(b"Exception in thread \"") || rails_tags(line).is_some() {
             Self::Exception { lines_left: MESSAGE_LINES_MAX }
+        } else if line.ends_with(b" panic recovered:") {
+            Self::Recovery
         } else if begins_crash(line) {
             Self::Trace
         } else if begins_report(line) {
@@ -109,6 +115,7 @@ impl Part {
             _ if links_tracebacks(line) => Self::Link,
             Self::Traceback if type_name(line).is_none() => self,
             _ if is_trace_line(line) => Self::Trace,
+            Self::Recovery => self,
             Self::Exception { lines_left: lines_left @ 1.. } => {
                 Self::Exception { lines_left: lines_left - 1 }
             }
@@ -145,6 +152,7 @@ impl Part {
         }
         match self {
             Self::Location => return joins_if(!has_header(line)),
+            Self::Recovery => return joins_if(!matches!(line, [b'[' | b'{', ..]) && parse(line).is_none()),
             Self::Report { is_enclosed: true } => return Relation::Continues,
             // The JVM marks each line of its report.
             Self::Report { .. } if first == b"#" => return joins_if(line.starts_with(b"#")),
@@ -157,6 +165,11 @@ impl Part {
             _ if begins_crash(line) || begins_report(line) => return Relation::Begins,
             _ => {}
         }
+        if let Some(tags @ [_, ..]) = rails_tags(first)
+            && line.starts_with(b"[")
+        {
+            return joins_if(line.starts_with(tags));
+        }
         if line.starts_with(QUERY_USER) {
             return joins_if(first.starts_with(QUERY_TIME) && has_one_line());
         }
@@ -166,7 +179,11 @@ impl Part {
         if let Some(name) = exception_name(line) {
             return joins_if(self.takes_exception(first, name));
         }
-        if is_trace_line(line) || links_tracebacks(line) || closes_bracket(line) {
+        if is_trace_line(line)
+            || links_tracebacks(line)
+            || closes_bracket(line)
+            || is_error_of_request(first, line)
+        {
             return Relation::Continues;
         }
         if repeats_header(first, line) {
@@ -191,7 +208,12 @@ impl Part {
                 Header::Request | Header::Missing => first.ends_with(b":"),
             },
             Self::Trace | Self::Object | Self::Report { .. } | Self::Banner => false,
-            Self::Query | Self::Location | Self::Exception { .. } | Self::Traceback | Self::Link => true,
+            Self::Query
+            | Self::Location
+            | Self::Recovery
+            | Self::Exception { .. }
+            | Self::Traceback
+            | Self::Link => true,
         }
     }
 

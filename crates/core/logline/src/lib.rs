@@ -22,6 +22,7 @@ mod line;
 mod pairs;
 mod request;
 pub mod route;
+mod scan;
 pub mod time;
 mod value;
 

@@ -71,3 +71,48 @@ fn lines_that_resemble_parts_of_traces_stay_apart() {
             && continues("x\nStack trace:", "#0 phar://a.php(3): pay()")
     );
 }
+
+#[test]
+fn an_exception_of_rails_is_one_entry_with_its_backtrace() {
+    let header = "F, [2026-12-20T10:00:00.120000 #41] FATAL -- : ";
+    for (header, tags) in [(header, "[5f2b] "), (header, "[shop] [5f2b] "), (header, ""), ("", "[5f2b] ")] {
+        let mut entry = format!("{header}{tags}  ");
+        for line in [
+            "ZeroDivisionError (divided by 0):",
+            "  ",
+            "app/cart.rb:7:in `/'",
+            "app/cart.rb:4:in 'Cart#show'",
+        ] {
+            let line = format!("{tags}{line}");
+            assert!(continues(&entry, &line), "{entry}\n{line}");
+            entry = format!("{entry}\n{line}");
+        }
+        for line in ["I, [2026-12-20T10:00:00.900000 #41]  INFO -- : finished", "[77ac] Started GET \"/\""] {
+            assert!(!continues(&entry, line), "{entry}\n{line}");
+        }
+    }
+    assert!(!continues("[5f2b] Started GET \"/\"", "[5f2b] Completed 200 OK in 1ms"));
+}
+
+#[test]
+fn a_panic_in_gin_is_one_entry_with_its_request_and_frames() {
+    let mut entry =
+        "\x1b[31m2026/12/20 10:00:00 [Recovery] 2026/12/20 - 10:00:00 panic recovered:".to_owned();
+    let request = "[GIN] 2026/12/20 - 10:00:00 | 500 | 7ms | 127.0.0.1 | GET \"/pay\"";
+    for line in [
+        "GET /pay HTTP/1.1",
+        "If-Modified-Since: Sun, 20 Dec 2026 09:00:00 GMT",
+        "",
+        "ERROR: duplicate key",
+        "/srv/shop/main.go:21 (0xa04dd1)",
+        "\tpay: panic(err)",
+        "runtime/asm_amd64.s:1264 (0x498ac0)",
+        "\x1b[0m",
+    ] {
+        assert!(continues(&entry, line), "{line}");
+        entry = format!("{entry}\n{line}");
+        assert!(!continues(&entry, request) && !continues(&entry, "2026/12/20 10:00:01 started"), "{line}");
+    }
+    assert!(!continues(&entry, "started"));
+    assert!(continues(request, "Error #01: no card") && !continues("started", "Error #01: no card"));
+}
