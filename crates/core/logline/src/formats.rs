@@ -1,7 +1,7 @@
 //! Finds the row of the table that a text matches.
 //!
 //! Few rows are tried for a line. The time that leads it is measured once, and the byte behind it, or else the first byte of the line,
-//! selects the rows that can match. Of these, the rows that need a mark which the line lacks are skipped.
+//! selects the rows that can match. If the line lacks the [`Need`] of one of them, all rows with that need are skipped.
 
 mod extras;
 pub mod matcher;
@@ -12,7 +12,7 @@ pub mod table;
 
 use crate::time;
 use matcher::{Match, Matcher};
-use pattern::{Kind, Piece, compile, may_begin_with};
+use pattern::{Kind, Step, compile, may_begin_with};
 use sink::{Captures, Sink};
 use std::sync::LazyLock;
 use table::{GENERAL, ROWS, Row};
@@ -20,13 +20,12 @@ use table::{GENERAL, ROWS, Row};
 /// A line has at most this many formats within each other.
 pub const LAYERS_MAX: usize = 4;
 /// The bytes behind a time that say little about the format.
-const GAP: &[u8] = b"] ";
-
-/// Bytes that many rows need, and that many lines lack.
-const MARKS: [u8; 5] = *b"[\":/\n";
+const GAP: [u8; 2] = *b"] ";
+/// Bytes that many rows need and many lines lack, the rarest first.
+const MARKS: [u8; 5] = *b"\n[\"/:";
 
 /// A set of rows, with a bit for each.
-type Rows = u128;
+type Rows = u64;
 const _: () = assert!(ROWS.len() <= Rows::BITS as usize);
 
 /// The start of a text.
@@ -41,12 +40,48 @@ enum Lead {
 }
 
 const LEADS: [Lead; 4] = [Lead::Other, Lead::Time, Lead::MonthTime, Lead::BracketTime];
+/// The starts of patterns that stand for leads.
+const LEAD_PATTERNS: [(&str, &[Lead]); 3] = [
+    ("<time>", &[Lead::Time, Lead::MonthTime]),
+    ("<month_time>", &[Lead::MonthTime]),
+    ("[<time>", &[Lead::BracketTime]),
+];
+
+/// Something that all texts of a row have, and that is found more cheaply than a match.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Need {
+    Nothing,
+    /// The first word behind the lead is a level.
+    Level,
+    Mark(u8),
+}
+
+impl Need {
+    fn of(steps: &[Step]) -> Self {
+        if steps.first().is_some_and(|first| first.kind == Kind::Level && first.before.is_empty()) {
+            return Self::Level;
+        }
+        let is_needed = |mark: &u8| steps.iter().any(|step| step.needs(*mark));
+        MARKS.into_iter().find(is_needed).map_or(Self::Nothing, Self::Mark)
+    }
+
+    fn is_in(self, text: &[u8]) -> bool {
+        match self {
+            Self::Nothing => true,
+            Self::Level => prefix::begins_with_level(text),
+            Self::Mark(mark) => memchr::memchr(mark, text).is_some(),
+        }
+    }
+}
 
 struct Pattern {
     row: &'static Row,
-    /// The pieces behind the lead.
-    pieces: Vec<Piece>,
-    tail: Vec<Piece>,
+    /// The steps behind the lead.
+    steps: Vec<Step>,
+    tail: Vec<Step>,
+    need: Need,
+    /// The rows with the same need, including this one.
+    alike: Rows,
 }
 
 struct Table {
@@ -55,67 +90,65 @@ struct Table {
     candidates: [[Rows; 256]; LEADS.len()],
     /// The rows with a status.
     requests: Rows,
-    /// For each of [`MARKS`], the rows that match only texts with it.
-    with_mark: [Rows; MARKS.len()],
 }
 
 static TABLE: LazyLock<Table> = LazyLock::new(|| {
-    let mut table = Table { patterns: Vec::new(), candidates: [[0; _]; _], requests: 0, with_mark: [0; _] };
-    for row in ROWS {
-        // A test proves that all rows compile.
-        if let Some((pieces, tail)) = compile(row.pattern).zip(compile(row.tail)) {
-            table.add(Pattern { row, pieces, tail });
-        }
-    }
+    let mut table = Table { patterns: Vec::new(), candidates: [[0; _]; _], requests: 0 };
+    ROWS.iter().for_each(|row| table.add(row));
     table
 });
 
 impl Table {
-    fn add(&mut self, mut pattern: Pattern) {
+    fn add(&mut self, row: &'static Row) {
         let bit: Rows = 1 << self.patterns.len();
-        let is_time = |piece: &Piece, kind| matches!(piece, Piece::Value(slot) if slot.kind == kind);
-        let (leads, lead_pieces): (&[Lead], _) = match &pattern.pieces[..] {
-            _ if pattern.row.name == GENERAL => (&LEADS, 0),
-            [Piece::Literal(b"["), second, ..] if is_time(second, Kind::Time) => (&[Lead::BracketTime], 2),
-            [first, ..] if is_time(first, Kind::Time) => (&[Lead::Time, Lead::MonthTime], 1),
-            [first, ..] if is_time(first, Kind::MonthTime) => (&[Lead::MonthTime], 1),
-            _ => (&[Lead::Other], 0),
-        };
-        pattern.pieces.drain(..lead_pieces);
-        let skipped = if lead_pieces > 0 { GAP } else { b"" };
-        for byte in (0..=u8::MAX).filter(|byte| may_begin_with(&pattern.pieces, skipped, *byte)) {
+        let lead = LEAD_PATTERNS.iter().find(|(start, _)| row.pattern.starts_with(start));
+        let other: &[Lead] = if row.name == GENERAL { &LEADS } else { &[Lead::Other] };
+        let (start, leads) = lead.copied().unwrap_or(("", other));
+        // A test proves that all rows compile.
+        let Some(steps) = compile(&row.pattern[start.len()..]) else { return };
+        let Some(tail) = compile(row.tail) else { return };
+        let skipped: &[u8] = if start.is_empty() { b"" } else { &GAP };
+        for byte in (0..=u8::MAX).filter(|byte| may_begin_with(&steps, skipped, *byte)) {
             leads.iter().for_each(|lead| self.candidates[*lead as usize][usize::from(byte)] |= bit);
         }
-        if pattern.row.pattern.contains("<status>") {
+        if steps.iter().any(|step| matches!(step.kind, Kind::Status | Kind::CommonLog)) {
             self.requests |= bit;
         }
-        for (mark, rows) in MARKS.into_iter().zip(&mut self.with_mark) {
-            if pattern.pieces.iter().any(|piece| piece.needs(mark)) {
-                *rows |= bit;
-            }
+        let need = Need::of(&steps);
+        let mut alike = bit;
+        for earlier in self.patterns.iter_mut().filter(|earlier| earlier.need == need) {
+            earlier.alike |= bit;
+            alike = earlier.alike;
         }
-        self.patterns.push(pattern);
+        self.patterns.push(Pattern { row, steps, tail, need, alike });
     }
 
     /// The first of `rows` that matches `text`, which has `lead`.
-    fn first_match<S: Sink>(&self, text: &[u8], lead: TextLead, rows: Rows, sink: &mut S) -> Option<Layer> {
-        let behind = text[lead.end..].iter().find(|byte| lead.end == 0 || !GAP.contains(byte));
-        let mut rows = rows & self.candidates[lead.kind as usize][usize::from(*behind.unwrap_or(&b' '))];
-        for (mark, with_mark) in MARKS.into_iter().zip(self.with_mark) {
-            if rows & with_mark != 0 && memchr::memchr(mark, &text[lead.end..]).is_none() {
-                rows &= !with_mark;
+    #[inline(always)]
+    fn first_match<S: Sink>(
+        &'static self,
+        text: &[u8],
+        lead: TextLead,
+        rows: Rows,
+        sink: &mut S,
+    ) -> Option<Layer> {
+        let rest = &text[lead.end..];
+        let first = rest.iter().find(|byte| lead.end == 0 || GAP.iter().all(|gap| gap != *byte));
+        let mut rows = rows & self.candidates[lead.kind as usize][usize::from(*first.unwrap_or(&b' '))];
+        let mut with_their_need: Rows = 0;
+        let mut matcher = Matcher { text, time_end: lead.end, found: Match::default(), sink };
+        while let Some(pattern) = self.patterns.get(rows.trailing_zeros() as usize) {
+            if with_their_need & pattern.alike == 0 && !pattern.need.is_in(rest) {
+                rows &= !pattern.alike;
+                continue;
             }
-        }
-        let mut matcher = Matcher { text, at: lead.end, time_end: lead.end, found: Match::default(), sink };
-        while rows != 0 {
-            let pattern = self.patterns.get(rows.trailing_zeros() as usize)?;
-            if matcher.attempt(&pattern.pieces) {
-                if S::KEEPS {
-                    matcher.attempt(&pattern.tail);
-                }
+            with_their_need |= pattern.alike;
+            if let Some(behind) = matcher.attempt(&pattern.steps, rest) {
+                let tail = Tail { steps: &pattern.tail, length: behind.len() };
                 let level = pattern.row.level.or(matcher.found.level);
-                return Some(Layer { row: pattern.row, found: Match { level, ..matcher.found } });
+                return Some(Layer { row: pattern.row, found: Match { level, ..matcher.found }, tail });
             }
+            matcher.found = Match::default();
             rows &= rows - 1;
         }
         None
@@ -146,6 +179,27 @@ impl TextLead {
 pub struct Layer {
     pub row: &'static Row,
     pub found: Match,
+    pub tail: Tail,
+}
+
+/// The optional parts of a row, before they are matched.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Tail {
+    steps: &'static [Step],
+    /// The length of the text behind the pattern, up to the end of the line.
+    length: usize,
+}
+
+impl Tail {
+    pub fn is_empty(self) -> bool {
+        self.steps.is_empty()
+    }
+
+    /// Adds its fields in `line` to `captures`.
+    pub fn read(self, line: &[u8], captures: &mut Captures) {
+        let text = &line[line.len() - self.length..];
+        Matcher { text, time_end: 0, found: Match::default(), sink: captures }.attempt(self.steps, text);
+    }
 }
 
 /// Matches `text` as far as its level needs it.

@@ -1,6 +1,8 @@
 //! Recognises the header that a logger puts before a message: a timestamp, a level, or both.
 
 use crate::level::{LevelReader, LevelSource};
+use crate::request::roles::is_method;
+use crate::scan::letters;
 use crate::time::own::{TimePlace, own_time};
 use crate::time::parse::parse;
 use model::log_level::{Ambiguity, LogLevel};
@@ -9,7 +11,6 @@ use model::log_level::{Ambiguity, LogLevel};
 const LEVEL_BYTES_MAX: usize = 100;
 /// Loggers pad a level with at most this many spaces.
 const PADDING_MAX: usize = 3;
-const METHODS: &[&[u8]] = &[b"GET /", b"POST /", b"PUT /", b"PATCH /", b"DELETE /", b"HEAD /", b"OPTIONS /"];
 
 /// The kind of an entry, as its first line tells it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -85,7 +86,8 @@ pub(crate) fn is_header_of(line: &[u8], next: &[u8]) -> bool {
 }
 
 fn is_request(line: &[u8]) -> bool {
-    METHODS.iter().any(|method| line.starts_with(method))
+    let method = letters(line);
+    is_method(method) && line[method.len()..].starts_with(b" /")
 }
 
 /// Returns the first level in `line`, with its offset. A word in capitals always counts. A word in

@@ -120,7 +120,10 @@ impl LevelReader {
         let Some(found) = formats::skim(text) else {
             return self.of_pairs_in_text(text).or_else(without_structure);
         };
-        let of_message = || self.of_message(&text[found.inner.filter(|_| layer < LAYERS_MAX)?..], layer + 1);
+        let of_message = || {
+            let inner = found.inner.filter(|_| layer < LAYERS_MAX)?;
+            self.of_message(&text[inner..], layer + 1)
+        };
         LevelSource::Header
             .of(found.level)
             .or_else(|| LevelSource::Status.of(found.status.map(LogLevel::of_status)))
@@ -135,7 +138,10 @@ impl LevelReader {
 
     fn of_json(&self, line: &[u8], layer: usize) -> Option<FoundLevel> {
         let facts = json::search(line, &self.fields, self.json_depth_max);
-        let of_wrapped = || self.of_line(&unescape(facts.wrapped.filter(|_| layer < LAYERS_MAX)?), layer + 1);
+        let of_wrapped = || {
+            let wrapped = facts.wrapped.filter(|_| layer < LAYERS_MAX)?;
+            self.of_line(&unescape(wrapped), layer + 1)
+        };
         LevelSource::Field
             .of(facts.level)
             .or_else(|| LevelSource::Status.of(facts.request.level()))
@@ -145,10 +151,10 @@ impl LevelReader {
     fn of_logfmt(&self, line: &[u8]) -> Option<FoundLevel> {
         let facts = self.search_pairs(line);
         // Pairs can also begin a header, as in `pid=7 tid=x INFO: started`.
-        let of_header = || Some(facts.has_text.then(|| prefix::find_level(line, false))??.level);
+        let of_header = || if facts.has_text { prefix::find_level(line, false) } else { None };
         LevelSource::Field
             .of(facts.level.or(facts.other))
-            .or_else(|| LevelSource::Header.of(of_header()))
+            .or_else(|| LevelSource::Header.of(of_header().map(|found| found.level)))
             .or_else(|| LevelSource::Status.of(facts.request.level()))
     }
 

@@ -3,7 +3,7 @@
 use crate::formats::pattern::{METHOD, PATH, STATUS};
 use crate::formats::sink::Captures;
 use crate::formats::table::GENERAL;
-use crate::formats::{self, LAYERS_MAX, Layer};
+use crate::formats::{self, LAYERS_MAX, Layer, Tail};
 use crate::json::{begins_object, members};
 use crate::level::LevelReader;
 use crate::pairs::{Pairs, begins_with_pair};
@@ -16,6 +16,7 @@ use model::log_fields::{self, Field, LINES, is_named};
 use model::log_level::LogLevel;
 use model::{LabelsRef, colours};
 use std::borrow::Cow;
+use std::cell::OnceCell;
 
 /// Fields of JSON are flattened to this depth.
 const JSON_DEPTH_MAX: usize = 16;
@@ -46,7 +47,12 @@ pub struct Line<'t> {
     /// The line without colour codes.
     text: Cow<'t, [u8]>,
     format: Format,
+    /// The fields that the patterns of the rows have found.
     captures: Captures,
+    /// The innermost tail. Most queries need none of its fields.
+    tail: Tail,
+    /// The fields with those of the tail.
+    all_captures: OnceCell<Box<Captures>>,
     status: Option<u16>,
     /// The start of the message, if the line has a header.
     message: Option<usize>,
@@ -58,12 +64,23 @@ impl<'t> Line<'t> {
     /// Parses `text`, which can be an entry of several lines.
     pub fn parse(text: &'t [u8]) -> Self {
         let text = if begins_object(text) { text.into() } else { colours::remove(text) };
-        let captures = Captures::new(&text);
-        let mut line = Self { text, format: Format::Plain, captures, status: None, message: None, inner: 0 };
+        let mut line = Self {
+            captures: Captures::new(&text),
+            text,
+            format: Format::Plain,
+            tail: Tail::default(),
+            all_captures: OnceCell::new(),
+            status: None,
+            message: None,
+            inner: 0,
+        };
         let mut has_level = false;
         for _ in 0..LAYERS_MAX {
             let Some(layer) = line.read_layer(has_level) else { break };
             line.status = layer.found.status;
+            if !layer.tail.is_empty() {
+                line.tail = layer.tail;
+            }
             match line.format {
                 _ if line.status.is_some() => line.format = Format::Access(layer.row.name),
                 Format::Logger(_) if layer.row.name == GENERAL => {}
@@ -173,8 +190,9 @@ impl<'t> Line<'t> {
 
     /// Only the fields of the text format, with `route`. This costs next to nothing, so a caller that needs few fields asks here first.
     pub fn format_field(&self, name: &str) -> Option<Value<'_>> {
-        let captured =
-            |name: &str| Some(self.captures.iter(&self.text).rfind(|(known, _)| *known == name)?.1);
+        let captured = |name: &str| {
+            self.captures.get(name, &self.text).or_else(|| self.all_captures().get(name, &self.text))
+        };
         match name {
             ROUTE => captured(PATH).map(Value::RouteOf),
             MESSAGE if self.is_record() => None,
@@ -203,7 +221,7 @@ impl<'t> Line<'t> {
 
     fn request_of_format(&self) -> Request<'_> {
         let mut request = Request { status: self.status, ..Request::default() };
-        for (name, value) in self.captures.iter(&self.text) {
+        for (name, value) in self.all_captures().iter(&self.text) {
             match name {
                 METHOD => request.method = value.into(),
                 PATH => request.path = value.into(),
@@ -221,6 +239,17 @@ impl<'t> Line<'t> {
             request.certainty = Certainty::Outbound;
         }
         request
+    }
+
+    fn all_captures(&self) -> &Captures {
+        if self.tail.is_empty() {
+            return &self.captures;
+        }
+        self.all_captures.get_or_init(|| {
+            let mut captures = Box::new(self.captures.clone());
+            self.tail.read(&self.text, &mut captures);
+            captures
+        })
     }
 
     fn is_record(&self) -> bool {
@@ -246,9 +275,9 @@ impl<'t> Line<'t> {
     }
 
     fn own_fields<'l>(&'l self, visit: &mut impl FnMut(&str, Value<'l>)) {
-        for (at, (name, value)) in self.captures.iter(&self.text).enumerate() {
+        for (at, (name, value)) in self.all_captures().iter(&self.text).enumerate() {
             // The field of an inner format hides that of its envelope.
-            if self.captures.iter(&self.text).skip(at + 1).all(|(later, _)| later != name) {
+            if self.all_captures().iter(&self.text).skip(at + 1).all(|(later, _)| later != name) {
                 visit(name, Value::Plain(value));
             }
         }

@@ -34,7 +34,8 @@ pub fn of(target: &[u8]) -> Cow<'_, [u8]> {
 }
 
 fn path_of_url(url: &[u8]) -> Option<&[u8]> {
-    let host = url[memchr::memchr(b':', url)?..].strip_prefix(b"://")?;
+    let scheme_end = memchr::memchr(b':', url)?;
+    let host = url[scheme_end..].strip_prefix(b"://")?;
     Some(memchr::memchr(b'/', host).map_or(b"/", |start| &host[start..]))
 }
 

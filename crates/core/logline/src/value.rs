@@ -35,7 +35,8 @@ impl<'l> Value<'l> {
 pub fn split_string(text: &[u8]) -> Option<(&[u8], &[u8])> {
     let mut at = 0;
     loop {
-        at += memchr::memchr2(b'"', b'\\', text.get(at..)?)?;
+        let rest = text.get(at..)?;
+        at += memchr::memchr2(b'"', b'\\', rest)?;
         if text[at] == b'"' {
             return Some((&text[..at], &text[at + 1..]));
         }
@@ -76,9 +77,11 @@ fn escape(text: &[u8]) -> Option<(char, usize)> {
         byte @ (b'"' | b'\\' | b'/') => char::from(byte),
         _ => {
             let units = text.as_chunks::<UNIT_BYTES>().0.iter().map_while(|escape| {
-                u16::from_str_radix(str::from_utf8(escape.strip_prefix(br"\u")?).ok()?, 16).ok()
+                let digits = escape.strip_prefix(br"\u")?;
+                let digits = str::from_utf8(digits).ok()?;
+                u16::from_str_radix(digits, 16).ok()
             });
-            let character = char::decode_utf16(units).next()?.ok()?;
+            let character = char::decode_utf16(units).next().and_then(Result::ok)?;
             return Some((character, character.len_utf16() * UNIT_BYTES));
         }
     };

@@ -83,16 +83,16 @@ const WORDS: &[(&str, LogLevel, Ambiguity)] = &[
     ("deprecated", LogLevel::Warn, Ambiguity::High),
 ];
 
-/// For each first letter, a bit for each length of its [`WORDS`]. This rules most other words out at once.
-const LENGTHS: [u16; 32] = {
-    let mut lengths = [0; 32];
+/// For each first letter and length, the [`WORDS`] that have them, with a bit for each. Most other words are ruled out at once.
+static SIMILAR_WORDS: [[u64; 16]; 32] = {
+    let mut words = [[0; _]; _];
     let mut at = 0;
     while at < WORDS.len() {
         let word = WORDS[at].0.as_bytes();
-        lengths[(word[0] % 32) as usize] |= 1 << word.len();
+        words[(word[0] % 32) as usize][word.len()] |= 1 << at;
         at += 1;
     }
-    lengths
+    words
 };
 
 /// The level that a field states.
@@ -123,12 +123,17 @@ impl LogLevel {
     /// ambiguous than `ambiguity_max`.
     #[inline]
     pub fn of_word(word: &[u8], ambiguity_max: Ambiguity) -> Option<Self> {
-        if LENGTHS[usize::from(word.first()? % 32)] >> word.len().min(15) & 1 == 0 {
-            return None;
+        let first = word.first()?;
+        let mut similar = *SIMILAR_WORDS[usize::from(first % 32)].get(word.len())?;
+        while similar != 0 {
+            let (name, level, ambiguity) = WORDS[similar.trailing_zeros() as usize];
+            // The names have only small letters, so this bit is all that the case changes.
+            if word.iter().zip(name.bytes()).all(|(byte, letter)| byte | 0x20 == letter) {
+                return (ambiguity <= ambiguity_max).then_some(level);
+            }
+            similar &= similar - 1;
         }
-        let (_, level, ambiguity) =
-            WORDS.iter().find(|(name, ..)| word.eq_ignore_ascii_case(name.as_bytes()))?;
-        (*ambiguity <= ambiguity_max).then_some(*level)
+        None
     }
 
     /// The level that klog, Android or MongoDB abbreviate to `letter`.

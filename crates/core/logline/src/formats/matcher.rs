@@ -1,16 +1,19 @@
-//! Matches the pieces of a pattern against a text.
+//! Matches the steps of a pattern against a text.
 
-use super::pattern::{Kind, METHOD, PATH, Piece, SEVERITY, Slot};
+use super::pattern::{Kind, METHOD, Optional, PATH, SEVERITY, STATUS, Step};
 use super::sink::Sink;
 use super::{extras, prefix};
 use crate::continuation::exception_name;
 use crate::request::roles::{is_method, parse_status};
+use crate::scan::{letters, run, word};
 use crate::time::{self, digits};
 use crate::value::split_string;
 use model::log_level::{Ambiguity, LogLevel};
 
 /// A value of the kind `text` has at most this many bytes.
 const TEXT_BYTES_MAX: usize = 1024;
+/// The length of `GET`.
+const METHOD_BYTES_MIN: usize = 3;
 /// The length of `OPTIONS`.
 const METHOD_BYTES_MAX: usize = 7;
 
@@ -29,7 +32,6 @@ pub struct Match {
 
 pub struct Matcher<'t, 's, S> {
     pub text: &'t [u8],
-    pub at: usize,
     /// The end of the time that leads the text, or 0.
     pub time_end: usize,
     pub found: Match,
@@ -37,102 +39,168 @@ pub struct Matcher<'t, 's, S> {
 }
 
 impl<'t, S: Sink> Matcher<'t, '_, S> {
-    /// Matches `pieces` at the current position. If they do not match, nothing changes.
-    pub fn attempt(&mut self, pieces: &[Piece]) -> bool {
-        let at = self.at;
-        let found = self.found;
+    /// Matches `steps` at the start of `rest`, the end of the text, and returns the text behind them. If they do not match, no field is
+    /// kept.
+    pub fn attempt(&mut self, steps: &[Step], mut rest: &'t [u8]) -> Option<&'t [u8]> {
         let count = self.sink.count();
-        let is_match = pieces.iter().all(|piece| self.piece(piece).map(|length| self.at += length).is_some());
-        if !is_match {
-            self.at = at;
-            self.found = found;
-            self.sink.truncate(count);
+        for step in steps {
+            let Some(behind) = self.step(step, rest) else {
+                self.sink.truncate(count);
+                return None;
+            };
+            rest = behind;
         }
-        is_match
+        Some(rest)
     }
 
-    /// Matches `piece`, and returns the number of bytes to skip.
     #[inline(always)]
-    fn piece(&mut self, piece: &Piece) -> Option<usize> {
-        let rest = self.text.get(self.at..)?;
-        match piece {
-            Piece::Literal(text) => begins_with(rest, text).then_some(text.len()),
-            Piece::Spaces(count) => {
-                let length = run(rest, |byte| byte == b' ');
-                (length >= *count || is_line_end(&rest[length..])).then_some(length)
-            }
-            Piece::LineBreak => {
-                let length = usize::from(rest.first() == Some(&b'\r'));
-                (rest.get(length) == Some(&b'\n')).then_some(length + 1)
-            }
-            Piece::Optional(pieces) => {
-                self.attempt(pieces);
-                Some(0)
-            }
-            Piece::Value(slot) => self.value(slot, rest),
-        }
+    fn step(&mut self, step: &Step, rest: &'t [u8]) -> Option<&'t [u8]> {
+        let rest = skip_spaces(rest, step.spaces)?;
+        let rest = skip_literal(rest, step.before)?;
+        let rest = self.value(step, rest)?;
+        skip_literal(rest, step.after)
     }
 
-    fn value(&mut self, slot: &Slot, rest: &'t [u8]) -> Option<usize> {
-        let length = match slot.kind {
-            Kind::Level | Kind::Letter | Kind::Mark => {
-                let (level, length) = level(slot.kind, rest)?;
-                self.found.level = Some(level);
-                length
-            }
-            Kind::Priority => {
-                let number = rest.strip_prefix(b"<")?;
-                let (number, _) =
-                    number.split_at_checked(digits(number)).filter(|(_, end)| end.starts_with(b">"))?;
-                let severity = str::from_utf8(number).ok()?.parse::<u8>().ok()? % 8;
-                self.found.priority = Some(LogLevel::of_field(b"PRIORITY", &[b'0' + severity])?.level);
-                number.len() + 2
-            }
-            Kind::Status => {
-                let length = run(rest, |byte| byte.is_ascii_alphanumeric() || byte == b'.');
-                let digits = &rest[..length];
-                self.found.status = Some(if digits == b"0" { 0 } else { parse_status(digits)? });
-                length
-            }
-            Kind::Quoted => {
-                let (contents, _) = split_string(rest.strip_prefix(b"\"")?)?;
-                self.keep(slot.name, contents);
-                return Some(contents.len() + 2);
-            }
-            Kind::Request => self.request(rest)?,
+    /// Matches the value of `step`, and returns the text behind it.
+    #[inline(always)]
+    fn value(&mut self, step: &Step, rest: &'t [u8]) -> Option<&'t [u8]> {
+        let length = match step.kind {
+            Kind::Nothing => return Some(rest),
+            Kind::Optional => return Some(self.optional(step.optional.as_ref()?, rest)),
+            Kind::Word => nonzero(word(rest, step.stop()).len())?,
+            Kind::Number => nonzero(digits(rest))?,
+            Kind::Text => text_length(rest, step.until)?,
+            Kind::Level | Kind::Letter | Kind::Mark => self.level(step.kind, rest)?,
+            Kind::Priority => self.priority(rest)?,
+            Kind::Status => self.status(rest)?,
+            Kind::Quoted => return self.quoted(step.name, rest),
+            Kind::Request => return self.request(rest),
+            Kind::CommonLog => return self.common_log(rest),
+            Kind::Header => return self.header().map(|()| rest),
             Kind::Extras => {
                 extras::find(rest).keep_in(self.sink);
-                0
+                return Some(rest);
             }
             Kind::Message => {
-                self.found.inner = Some(self.at);
-                self.found.message = Some(self.at);
-                0
+                self.found.inner = Some(self.text.len() - rest.len());
+                self.found.message = self.found.inner;
+                return Some(rest);
             }
-            Kind::Header => self.header().map(|()| 0)?,
-            _ => plain_length(slot, rest)?,
+            _ => plain_length(step, rest)?,
         };
-        self.keep(slot.name, &rest[..length]);
-        Some(length)
+        let (value, behind) = rest.split_at_checked(length)?;
+        self.keep(step.name, value);
+        Some(behind)
     }
 
+    #[inline(always)]
+    fn optional(&mut self, optional: &Optional, rest: &'t [u8]) -> &'t [u8] {
+        let first = rest.iter().find(|byte| **byte != b' ').unwrap_or(&b'\n');
+        if optional.first_bytes[usize::from(*first)] {
+            self.attempt(&optional.steps, rest).unwrap_or(rest)
+        } else {
+            rest
+        }
+    }
+
+    #[inline(always)]
     fn keep(&mut self, name: &'static str, value: &'t [u8]) {
-        if S::KEEPS && !name.is_empty() && !matches!(value.trim_ascii(), b"" | b"-") {
-            self.sink.push(name, value.trim_ascii());
+        if !S::KEEPS || name.is_empty() {
+            return;
+        }
+        let value = value.trim_ascii();
+        if !matches!(value, b"" | b"-") {
+            self.sink.push(name, value);
         }
     }
 
-    fn request(&mut self, rest: &'t [u8]) -> Option<usize> {
+    /// Notes the level at the start of `rest`, and returns its length.
+    fn level(&mut self, kind: Kind, rest: &[u8]) -> Option<usize> {
+        let first = *rest.first()?;
+        let mut length = 1;
+        self.found.level = match (kind, first) {
+            (Kind::Letter, _) => LogLevel::of_letter(first),
+            (Kind::Mark, b'.' | b'-') => Some(LogLevel::Debug),
+            (Kind::Mark, b'*') => Some(LogLevel::Info),
+            (Kind::Mark, b'#') => Some(LogLevel::Warn),
+            (Kind::Mark, _) => None,
+            _ => {
+                let name = letters(rest);
+                // PostgreSQL has `DEBUG1`, and Apache `trace8`.
+                length = name.len() + digits(&rest[name.len()..]);
+                LogLevel::of_word(name, Ambiguity::High)
+            }
+        };
+        self.found.level.and(Some(length))
+    }
+
+    /// Notes the priority at the start of `rest`, and returns its length.
+    #[inline(never)]
+    fn priority(&mut self, rest: &[u8]) -> Option<usize> {
+        let inside = rest.strip_prefix(b"<")?;
+        let (number, [b'>', ..]) = inside.split_at(digits(inside)) else { return None };
+        let text = str::from_utf8(number).ok()?;
+        let severity = text.parse::<u8>().ok()? % 8;
+        self.found.priority = Some(LogLevel::of_field(b"PRIORITY", &[b'0' + severity])?.level);
+        Some(number.len() + "<>".len())
+    }
+
+    /// Notes the status at the start of `rest`, and returns its length.
+    fn status(&mut self, rest: &[u8]) -> Option<usize> {
+        let (number, behind) = rest.split_at(digits(rest));
+        if behind.first().is_some_and(|next| next.is_ascii_alphabetic() || *next == b'.') {
+            return None;
+        }
+        self.found.status = Some(if number == b"0" { 0 } else { parse_status(number)? });
+        Some(number.len())
+    }
+
+    fn quoted(&mut self, name: &'static str, rest: &'t [u8]) -> Option<&'t [u8]> {
         let quoted = rest.strip_prefix(b"\"")?;
-        let method = run(quoted, |byte| byte.is_ascii_uppercase());
-        let (contents, _) = split_string(quoted[method..].strip_prefix(b" ").filter(|_| method >= 3)?)?;
-        if S::KEEPS {
-            self.keep(METHOD, &quoted[..method]);
-            self.keep(PATH, &contents[..memchr::memchr(b' ', contents).unwrap_or(contents.len())]);
-        }
-        Some(method + contents.len() + 3)
+        let (contents, behind) = split_string(quoted)?;
+        self.keep(name, contents);
+        Some(behind)
     }
 
+    #[inline(always)]
+    fn request(&mut self, rest: &'t [u8]) -> Option<&'t [u8]> {
+        let quoted = rest.strip_prefix(b"\"")?;
+        let method = &quoted[..run(quoted, |byte| byte.is_ascii_uppercase())];
+        let target =
+            quoted[method.len()..].strip_prefix(b" ").filter(|_| method.len() >= METHOD_BYTES_MIN)?;
+        let (contents, behind) = split_string(target)?;
+        if S::KEEPS {
+            self.keep(METHOD, method);
+            self.keep(PATH, word(contents, b' '));
+        }
+        Some(behind)
+    }
+
+    #[inline(never)]
+    fn common_log(&mut self, rest: &'t [u8]) -> Option<&'t [u8]> {
+        let rest = self.column("client", skip_virtual_host(rest))?;
+        let rest = self.column("", rest)?;
+        let rest = self.column("user", rest)?;
+        let time = rest.strip_prefix(b"[")?;
+        let time_length = text_length(time, b"] ")?;
+        let rest = skip_spaces(&time[time_length + "]".len()..], 1)?;
+        // A client that speaks no HTTP leaves any text in the place of the request.
+        let rest = self.request(rest).or_else(|| self.quoted("", rest))?;
+        let rest = skip_spaces(rest, 1)?;
+        let (status, behind) = rest.split_at(self.status(rest)?);
+        self.keep(STATUS, status);
+        Some(behind)
+    }
+
+    /// Matches a word and the spaces behind it.
+    #[inline(always)]
+    fn column(&mut self, name: &'static str, rest: &'t [u8]) -> Option<&'t [u8]> {
+        let (value, behind) = rest.split_at(nonzero(word(rest, b' ').len())?);
+        self.keep(name, value);
+        skip_spaces(behind, 1)
+    }
+
+    #[inline(never)]
     fn header(&mut self) -> Option<()> {
         let has_time = self.time_end > 0;
         let mut end = self.time_end + run(&self.text[self.time_end..], |byte| byte == b']');
@@ -155,73 +223,78 @@ impl<'t, S: Sink> Matcher<'t, '_, S> {
     }
 }
 
-/// The level at the start of `text`, with its length.
-fn level(kind: Kind, text: &[u8]) -> Option<(LogLevel, usize)> {
-    match (kind, text.first()?) {
-        (Kind::Letter, letter) => Some((LogLevel::of_letter(*letter)?, 1)),
-        (Kind::Mark, b'.' | b'-') => Some((LogLevel::Debug, 1)),
-        (Kind::Mark, b'*') => Some((LogLevel::Info, 1)),
-        (Kind::Mark, b'#') => Some((LogLevel::Warn, 1)),
-        (Kind::Mark, _) => None,
-        _ => {
-            let letters = run(text, |byte| byte.is_ascii_alphabetic());
-            // PostgreSQL has `DEBUG1`, and Apache `trace8`.
-            Some((LogLevel::of_word(&text[..letters], Ambiguity::High)?, letters + digits(&text[letters..])))
-        }
-    }
-}
-
 /// The length of a value that tells nothing but its text.
-fn plain_length(slot: &Slot, text: &[u8]) -> Option<usize> {
-    let stop = slot.until.first().copied().unwrap_or(b' ');
-    let word = || &text[..run(text, |byte| byte > b' ' && byte != stop)];
+#[inline(never)]
+fn plain_length(step: &Step, text: &[u8]) -> Option<usize> {
     let length_if = |value: &[u8], is_valid: bool| if is_valid { value.len() } else { 0 };
-    let length = match slot.kind {
-        Kind::Text => return text_length(text, slot.until),
-        Kind::Thread => return text_length(text, slot.until).filter(|_| !prefix::begins_with_level(text)),
+    nonzero(match step.kind {
+        Kind::LineBreak if text.starts_with(b"\r\n") => 2,
+        Kind::LineBreak => usize::from(text.starts_with(b"\n")),
+        Kind::Thread if prefix::begins_with_level(text) => return None,
+        Kind::Thread => return text_length(text, step.until),
         Kind::ToRequest => return distance_to_request(text),
         Kind::ToMethod => return distance_to_method(text),
         Kind::End => return is_line_end(text.trim_ascii_start()).then_some(0),
         Kind::Outcome => return extras::ends_request(text).then_some(0),
-        Kind::Time | Kind::MonthTime => time::length(text)?,
-        Kind::Number => digits(text),
+        Kind::Time => time::length(text)?,
         Kind::Decimal => run(text, |byte| byte.is_ascii_digit() || byte == b'.'),
         Kind::Hex => run(text, |byte| byte.is_ascii_hexdigit()),
         Kind::Capitals => run(text, |byte| byte.is_ascii_uppercase()),
         Kind::Count => {
-            let word = &text[..run(text, |byte| byte > b' ')];
-            length_if(word, word == b"-" || digits(word) == word.len())
+            let count = word(text, b' ');
+            length_if(count, count == b"-" || digits(count) == count.len())
         }
         Kind::Address => {
             let address = &text[..run(text, |byte| byte.is_ascii_hexdigit() || matches!(byte, b'.' | b':'))];
             length_if(address, address.iter().any(|byte| matches!(byte, b'.' | b':')))
         }
         Kind::Host => {
-            let host = &text[..run(text, |byte| byte.is_ascii_alphanumeric() || b"._-/".contains(&byte))];
+            let is_of_host =
+                |byte: u8| byte.is_ascii_alphanumeric() || matches!(byte, b'.' | b'_' | b'-' | b'/');
+            let host = &text[..run(text, is_of_host)];
             length_if(host, LogLevel::of_word(host, Ambiguity::Medium).is_none())
         }
         Kind::Name => {
-            let name = &text[..run(text, |byte| byte > b' ')];
+            let name = word(text, b' ');
             let name = name.strip_suffix(b":").unwrap_or(name);
             length_if(name, prefix::is_qualified(name) && exception_name(name).is_none())
         }
-        Kind::Place => length_if(word(), word().contains(&b':') && word().last()?.is_ascii_digit()),
-        Kind::Method => length_if(word(), is_method(word())),
-        _ => word().len(),
-    };
+        Kind::Place => {
+            let place = word(text, step.stop());
+            length_if(place, place.contains(&b':') && place.last().is_some_and(u8::is_ascii_digit))
+        }
+        Kind::Method => {
+            let method = word(text, step.stop());
+            length_if(method, is_method(method))
+        }
+        _ => 0,
+    })
+}
+
+/// Skips a start such as `shop.example:443 `.
+#[inline(always)]
+fn skip_virtual_host(text: &[u8]) -> &[u8] {
+    let ([_, ..], [b':', port @ ..]) = text.split_at(word(text, b':').len()) else { return text };
+    let ([_, ..], behind) = port.split_at(digits(port)) else { return text };
+    skip_spaces(behind, 1).unwrap_or(text)
+}
+
+fn nonzero(length: usize) -> Option<usize> {
     (length > 0).then_some(length)
 }
 
 /// The number of bytes before `until` in the first line of `text`. A space at the end of `until` also matches the end of a line.
+#[inline(always)]
 fn text_length(text: &[u8], until: &[u8]) -> Option<usize> {
     let wanted = until.trim_ascii_end();
     let first = *wanted.first()?;
     let mut at = 0;
     loop {
-        at += memchr::memchr2(first, b'\n', text.get(at..text.len().min(TEXT_BYTES_MAX))?)?;
+        let searched = text.get(at..text.len().min(TEXT_BYTES_MAX))?;
+        at += memchr::memchr2(first, b'\n', searched)?;
         let is_followed =
             wanted.len() == until.len() || text.get(at + wanted.len()).is_none_or(|byte| *byte <= b' ');
-        if is_followed && begins_with(&text[at..], wanted) {
+        if is_followed && skip_literal(&text[at..], wanted).is_some() {
             return Some(at);
         }
         if text[at] == b'\n' {
@@ -246,18 +319,29 @@ fn distance_to_method(text: &[u8]) -> Option<usize> {
     Some(before.len() - letters.count())
 }
 
-/// Like `starts_with`, but faster for the few bytes of a literal, because it calls no function.
+/// Skips all spaces at the start of `text` if `count` is not 0. There must be that many, unless the line ends.
 #[inline(always)]
-fn begins_with(text: &[u8], start: &[u8]) -> bool {
-    text.len() >= start.len() && text.iter().zip(start).all(|(one, other)| one == other)
+fn skip_spaces(text: &[u8], count: usize) -> Option<&[u8]> {
+    match (count, text) {
+        (0, _) => Some(text),
+        (1, [b' ', b'!'..=u8::MAX, ..]) => Some(&text[1..]),
+        _ => {
+            let (spaces, behind) = text.split_at(run(text, |byte| byte == b' '));
+            (spaces.len() >= count || is_line_end(behind)).then_some(behind)
+        }
+    }
+}
+
+/// Like `strip_prefix`, but faster for the few bytes of a literal, because it calls no function.
+#[inline(always)]
+fn skip_literal<'t>(text: &'t [u8], literal: &[u8]) -> Option<&'t [u8]> {
+    if literal.is_empty() {
+        return Some(text);
+    }
+    let (start, behind) = text.split_at_checked(literal.len())?;
+    start.iter().zip(literal).all(|(one, other)| one == other).then_some(behind)
 }
 
 fn is_line_end(text: &[u8]) -> bool {
     matches!(text.first(), None | Some(b'\r' | b'\n'))
-}
-
-/// The number of bytes at the start of `text` that are `wanted`.
-#[inline(always)]
-fn run(text: &[u8], wanted: impl Fn(u8) -> bool) -> usize {
-    text.iter().position(|byte| !wanted(*byte)).unwrap_or(text.len())
 }

@@ -1,46 +1,58 @@
-//! Compiles the patterns of the table into pieces.
+//! Compiles the patterns of the table into steps.
 
-/// A part of a pattern.
+use crate::request::roles::METHODS;
+use model::log_level::LogLevel;
+
+/// A value with the fixed text around it. It matches the spaces, `before`, the value and `after`, in this order.
 #[derive(Debug)]
-pub enum Piece {
-    Literal(&'static [u8]),
+pub struct Step {
     /// At least this many spaces, or the end of a line.
-    Spaces(usize),
-    LineBreak,
-    Optional(Vec<Piece>),
-    Value(Slot),
-}
-
-impl Piece {
-    /// Whether the piece matches only a text with `byte`.
-    pub fn needs(&self, byte: u8) -> bool {
-        match self {
-            Self::Literal(text) => text.contains(&byte),
-            Self::LineBreak => byte == b'\n',
-            Self::Value(Slot { kind: Kind::Request | Kind::Quoted, .. }) => byte == b'"',
-            Self::Value(Slot { kind: Kind::ToMethod, .. }) => byte == b'/',
-            Self::Value(Slot { kind: Kind::Time, .. }) => byte == b':',
-            Self::Value(_) | Self::Spaces(_) | Self::Optional(_) => false,
-        }
-    }
-}
-
-/// The place of a value.
-#[derive(Debug)]
-pub struct Slot {
+    pub spaces: usize,
+    pub before: &'static [u8],
     pub kind: Kind,
-    /// The name of its field; empty if it is none.
+    pub after: &'static [u8],
+    /// The name of the value's field; empty if it is none.
     pub name: &'static str,
-    /// The literal text that follows in the pattern.
+    /// The fixed text that follows the value in the pattern, with its spaces.
     pub until: &'static [u8],
+    /// The contents of [`Kind::Optional`].
+    pub optional: Option<Box<Optional>>,
+}
+
+/// An optional part of a pattern.
+#[derive(Debug)]
+pub struct Optional {
+    pub steps: Vec<Step>,
+    /// For each byte, whether it can be the first one of the part that is no space.
+    pub first_bytes: [bool; 256],
+}
+
+impl Step {
+    /// The byte that ends a word, besides white space.
+    pub fn stop(&self) -> u8 {
+        self.until.first().copied().unwrap_or(b' ')
+    }
+
+    /// Whether the step matches only a text with `byte`.
+    pub fn needs(&self, byte: u8) -> bool {
+        let is_in_value = match self.kind {
+            Kind::LineBreak => byte == b'\n',
+            Kind::Request | Kind::Quoted | Kind::CommonLog => byte == b'"',
+            Kind::ToMethod => byte == b'/',
+            _ => false,
+        };
+        is_in_value || self.before.contains(&byte) || self.after.contains(&byte)
+    }
 }
 
 /// The kinds of values.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kind {
+    /// The step has only fixed text.
+    Nothing,
+    LineBreak,
+    Optional,
     Time,
-    /// A time that begins with the name of its month.
-    MonthTime,
     /// A word for a level. It is the field `severity`, as is a letter.
     Level,
     /// The letter of a level.
@@ -79,6 +91,9 @@ pub enum Kind {
     Status,
     /// `"GET /cart HTTP/1.1"`, which gives `method` and `path`.
     Request,
+    /// The common log format up to its status, with `client`, `user`, `method`, `path` and `status`. A virtual host with a port can lead
+    /// it. No text format has more lines, and one step for all of this takes half the time of one for each value.
+    CommonLog,
     /// Skips to the first quote.
     ToRequest,
     /// Skips to the method before the first path.
@@ -89,7 +104,7 @@ pub enum Kind {
     Extras,
     /// The end of a line.
     End,
-    /// The rest. Pieces behind it read its start.
+    /// The rest. Steps behind it read its start.
     Message,
     /// A time, a level or both, among other details, and then the message. See [`super::prefix`].
     Header,
@@ -98,7 +113,6 @@ pub enum Kind {
 /// The names of the kinds, each with the field that it gives by default.
 const KINDS: &[(&str, Kind, &str)] = &[
     ("time", Kind::Time, ""),
-    ("month_time", Kind::MonthTime, ""),
     ("level", Kind::Level, SEVERITY),
     ("letter", Kind::Letter, SEVERITY),
     ("mark", Kind::Mark, ""),
@@ -119,6 +133,7 @@ const KINDS: &[(&str, Kind, &str)] = &[
     ("method", Kind::Method, METHOD),
     ("status", Kind::Status, STATUS),
     ("request", Kind::Request, ""),
+    ("common_log", Kind::CommonLog, ""),
     ("to_request", Kind::ToRequest, ""),
     ("to_method", Kind::ToMethod, ""),
     ("outcome", Kind::Outcome, ""),
@@ -134,65 +149,86 @@ pub const PATH: &str = "path";
 pub const STATUS: &str = "status";
 
 /// Returns `None` if `pattern` names an unknown kind.
-pub fn compile(mut pattern: &'static str) -> Option<Vec<Piece>> {
+pub fn compile(mut pattern: &'static str) -> Option<Vec<Step>> {
     compile_group(&mut pattern)
 }
 
 /// Compiles `rest` up to the end of the current optional part.
-fn compile_group(rest: &mut &'static str) -> Option<Vec<Piece>> {
-    let mut pieces = Vec::new();
-    while let Some((first, behind)) = rest.split_at_checked(1) {
-        let start = std::mem::replace(rest, behind);
-        pieces.push(match first {
-            "}" => break,
-            "{" => Piece::Optional(compile_group(rest)?),
-            "\n" => Piece::LineBreak,
-            " " => {
-                *rest = start.trim_start_matches(' ');
-                Piece::Spaces(start.len() - rest.len())
-            }
-            "<" => {
-                let (inside, behind) = behind.split_once('>')?;
-                *rest = behind;
-                Piece::Value(slot(inside, behind)?)
-            }
-            _ => {
-                let (literal, behind) =
-                    start.split_at(start.find(['<', '{', '}', ' ', '\n']).unwrap_or(start.len()));
-                *rest = behind;
-                Piece::Literal(literal.as_bytes())
-            }
-        });
+fn compile_group(rest: &mut &'static str) -> Option<Vec<Step>> {
+    let mut steps = Vec::new();
+    while !rest.is_empty() && !skip(rest, '}') {
+        steps.push(compile_step(rest)?);
     }
-    Some(pieces)
+    Some(steps)
 }
 
-fn slot(inside: &'static str, behind: &'static str) -> Option<Slot> {
-    let (name, kind) = inside.split_once(':').unwrap_or(("", inside));
-    let (_, kind, default_name) = KINDS.iter().find(|(known, ..)| *known == kind)?;
-    let until = behind.trim_start_matches(['{', '}']).split(['<', '{', '}']).next()?.as_bytes();
-    Some(Slot { kind: *kind, name: if name.is_empty() { default_name } else { name }, until })
+fn compile_step(rest: &mut &'static str) -> Option<Step> {
+    let spaces = take_until(rest, |character| character != ' ').len();
+    let before = take_literal(rest);
+    let mut step =
+        Step { spaces, before, kind: Kind::Nothing, after: b"", name: "", until: b"", optional: None };
+    if skip(rest, '\n') {
+        step.kind = Kind::LineBreak;
+    } else if skip(rest, '{') {
+        let steps = compile_group(rest)?;
+        let first_bytes = std::array::from_fn(|byte| may_begin_with(&steps, b" ", byte as u8));
+        step.kind = Kind::Optional;
+        step.optional = Some(Box::new(Optional { steps, first_bytes }));
+    } else if skip(rest, '<') {
+        let inside = take_until(rest, |character| character == '>');
+        skip(rest, '>');
+        let (name, kind) = inside.split_once(':').unwrap_or(("", inside));
+        let (_, kind, default_name) = KINDS.iter().find(|(known, ..)| *known == kind)?;
+        step.kind = *kind;
+        step.name = if name.is_empty() { default_name } else { name };
+        let mut behind = rest.trim_start_matches(['{', '}']);
+        step.until = take_until(&mut behind, |character| "<{}".contains(character)).as_bytes();
+    }
+    step.after = take_literal(rest);
+    Some(step)
 }
 
-/// Whether text that matches `pieces` can have `byte` as its first one that is not in `skipped`. In doubt it can.
-pub fn may_begin_with(pieces: &[Piece], skipped: &[u8], byte: u8) -> bool {
-    let Some((first, rest)) = pieces.split_first() else { return true };
-    match first {
-        Piece::Literal(text) => match text.iter().find(|first| !skipped.contains(first)) {
-            Some(first) => *first == byte,
-            None => may_begin_with(rest, skipped, byte),
-        },
-        Piece::Spaces(_) => may_begin_with(rest, skipped, byte),
-        Piece::LineBreak => true,
-        Piece::Optional(inner) => may_begin_with(inner, skipped, byte) || may_begin_with(rest, skipped, byte),
-        Piece::Value(slot) => match slot.kind {
-            Kind::Level => byte.is_ascii_alphabetic(),
-            Kind::Letter | Kind::Capitals | Kind::Method => byte.is_ascii_uppercase(),
-            Kind::Number => byte.is_ascii_digit(),
-            Kind::Address => byte.is_ascii_hexdigit() || byte == b':',
-            Kind::Priority => byte == b'<',
-            Kind::Request => byte == b'"',
+/// Removes `first` from the start of `rest`, and returns whether it was there.
+fn skip(rest: &mut &str, first: char) -> bool {
+    rest.strip_prefix(first).inspect(|behind| *rest = behind).is_some()
+}
+
+fn take_literal(rest: &mut &'static str) -> &'static [u8] {
+    take_until(rest, |character| "<{} \n".contains(character)).as_bytes()
+}
+
+fn take_until(rest: &mut &'static str, is_end: impl Fn(char) -> bool) -> &'static str {
+    let (taken, behind) = rest.split_at(rest.find(is_end).unwrap_or(rest.len()));
+    *rest = behind;
+    taken
+}
+
+/// Whether text that matches `steps` can have `byte` as its first one that is not in `skipped`. In doubt it can.
+pub fn may_begin_with(steps: &[Step], skipped: &[u8], byte: u8) -> bool {
+    let of_literal =
+        |text: &[u8]| text.iter().find(|first| !skipped.contains(first)).map(|first| *first == byte);
+    // `None` leaves the answer to the text behind the value.
+    let of_value = |step: &Step| match &step.optional {
+        Some(optional) => may_begin_with(&optional.steps, skipped, byte).then_some(true),
+        None => (step.kind != Kind::Nothing).then(|| step.kind.may_begin_with(byte)),
+    };
+    let of_step =
+        |step: &Step| of_literal(step.before).or_else(|| of_value(step)).or_else(|| of_literal(step.after));
+    steps.iter().find_map(of_step).unwrap_or(true)
+}
+
+impl Kind {
+    fn may_begin_with(self, byte: u8) -> bool {
+        match self {
+            Self::Level => byte.is_ascii_alphabetic(),
+            Self::Letter => LogLevel::of_letter(byte).is_some(),
+            Self::Capitals => byte.is_ascii_uppercase(),
+            Self::Method => METHODS.iter().any(|method| method[0] == byte),
+            Self::Number => byte.is_ascii_digit(),
+            Self::Address => byte.is_ascii_hexdigit() || byte == b':',
+            Self::Priority => byte == b'<',
+            Self::Request | Self::Quoted => byte == b'"',
             _ => true,
-        },
+        }
     }
 }

@@ -4,6 +4,7 @@
 
 use crate::continuation::exception_name;
 use crate::pairs::begins_with_pair;
+use crate::scan::{self, letters, run};
 use crate::time;
 use model::log_fields::{ERROR, LINES, MESSAGE, is_named};
 use model::log_level::{Ambiguity, LogLevel};
@@ -25,7 +26,7 @@ pub struct HeaderLevel<'t> {
     pub end: usize,
 }
 
-/// The level in capitals between spaces that `text` begins with, perhaps behind a thread in brackets.
+/// The level in capitals that `text` begins with, behind a space and perhaps a thread in brackets.
 pub fn leading_level(text: &[u8]) -> Option<LogLevel> {
     let text = match text {
         [b' ', b'[', thread @ ..] if !begins_with_level(thread) => {
@@ -34,15 +35,67 @@ pub fn leading_level(text: &[u8]) -> Option<LogLevel> {
         _ => text,
     };
     let text = text.strip_prefix(b" ")?.trim_ascii_start();
-    let (word, rest) = text.split_at(text.iter().take_while(|byte| byte.is_ascii_uppercase()).count());
-    LogLevel::of_word(rest.starts_with(b" ").then_some(word)?, Ambiguity::Low)
+    match text.split_at(run(text, |byte| byte.is_ascii_uppercase())) {
+        (word, [b' ', ..]) => LogLevel::of_word(word, Ambiguity::Low),
+        (word, [b':', b' ', ..]) => LogLevel::of_word(word, Ambiguity::Medium),
+        _ => None,
+    }
 }
 
 /// Whether the first word of `text` is a level.
 pub fn begins_with_level(text: &[u8]) -> bool {
-    let text = text.trim_ascii_start();
-    let letters = text.iter().take_while(|byte| byte.is_ascii_alphabetic()).count();
-    LogLevel::of_word(&text[..letters], Ambiguity::High).is_some()
+    LogLevel::of_word(letters(text.trim_ascii_start()), Ambiguity::High).is_some()
+}
+
+/// A word of a header, or a bracket with its contents.
+struct Token<'t> {
+    text: &'t [u8],
+    is_enclosed: bool,
+    /// The letters at its start, within any brackets.
+    word: &'t [u8],
+    /// The text behind these letters, within any brackets.
+    suffix: &'t [u8],
+    /// The rest of the line.
+    behind: &'t [u8],
+}
+
+impl<'t> Token<'t> {
+    #[inline(always)]
+    fn first_of(line: &'t [u8]) -> Self {
+        let (text, behind) = take_token(line);
+        let is_enclosed = matches!(text, [b'[' | b'<' | b'(', .., b']' | b'>' | b')']);
+        let inside = if is_enclosed { text[1..text.len() - 1].trim_ascii() } else { text };
+        let word = letters(inside);
+        Self { text, is_enclosed, word, suffix: &inside[word.len()..], behind }
+    }
+
+    /// Whether it can be a word of a sentence.
+    fn is_plain(&self) -> bool {
+        !self.is_enclosed && matches!(self.suffix, b"" | b":" | b",") && !self.word.is_empty()
+    }
+
+    /// Whether it is the end of the line, a path or a quotation.
+    fn ends_header(&self) -> bool {
+        matches!(self.text, [] | [b'/', ..]) || (!self.is_enclosed && self.suffix.contains(&b'"'))
+    }
+
+    /// The level that it states, if its word stands out from a sentence. The `end` of the result counts from the start of the token.
+    fn level(&self, follows_time: bool, follows_plain_word: bool) -> Option<HeaderLevel<'t>> {
+        let is_capitals = self.word.iter().all(u8::is_ascii_uppercase);
+        let is_cell = self.behind.starts_with(b"\t") || self.behind.trim_ascii_start().starts_with(b"|");
+        let is_marked = self.is_enclosed || is_cell || is_capitals;
+        let ambiguity_max = match self.suffix {
+            b"" if is_marked => Ambiguity::Medium,
+            [b':' | b'[' | b'/' | b',', ..] if is_capitals => Ambiguity::Medium,
+            b":" if !follows_plain_word => Ambiguity::Low,
+            b"" if follows_time && self.word.iter().all(u8::is_ascii_lowercase) => Ambiguity::Low,
+            _ => return None,
+        };
+        let level = LogLevel::of_word(self.word, ambiguity_max)?;
+        let is_of_message = self.text == b"panic:" || (self.suffix.is_empty() && !is_marked);
+        let taken = if self.is_enclosed { self.text } else { self.word };
+        Some(HeaderLevel { level, word: self.word, end: if is_of_message { 0 } else { taken.len() } })
+    }
 }
 
 /// Finds the level among the first words of `text`. It must stand out from a sentence: by capitals, by brackets or by a colon.
@@ -51,36 +104,17 @@ pub fn find_level(text: &[u8], has_time: bool) -> Option<HeaderLevel<'_>> {
     // One plain word can be the name of a logger, but two begin a sentence.
     let mut has_plain_word = false;
     for position in 0..TOKENS_BEFORE_LEVEL_MAX {
-        let (token, behind) = take_token(rest);
-        let is_enclosed = matches!(token, [b'[' | b'<' | b'(', .., b']' | b'>' | b')']);
-        let inside = if is_enclosed { token[1..token.len() - 1].trim_ascii() } else { token };
-        let (word, suffix) =
-            inside.split_at(inside.iter().take_while(|byte| byte.is_ascii_alphabetic()).count());
-        let is_capitals = word.iter().all(u8::is_ascii_uppercase);
-        let is_cell = behind.starts_with(b"\t") || behind.trim_ascii_start().starts_with(b"|");
-        let follows_time = has_time && position == 0 && word.iter().all(u8::is_ascii_lowercase);
-        let is_marked = is_enclosed || is_cell || is_capitals;
-        let ambiguity_max = match suffix {
-            b"" if is_marked => Some(Ambiguity::Medium),
-            [b':' | b'[' | b'/' | b',', ..] if is_capitals => Some(Ambiguity::Medium),
-            b":" if !has_plain_word => Some(Ambiguity::Low),
-            b"" if follows_time => Some(Ambiguity::Low),
-            _ => None,
-        };
-        if let Some(level) = ambiguity_max.and_then(|ambiguity_max| LogLevel::of_word(word, ambiguity_max)) {
-            let is_of_message = token == b"panic:" || (suffix.is_empty() && !is_marked);
-            let taken = if is_enclosed { token.len() } else { word.len() };
-            let start = text.len() - behind.len() - token.len();
-            return Some(HeaderLevel { level, word, end: if is_of_message { start } else { start + taken } });
+        let token = Token::first_of(rest);
+        let may_be_level = LogLevel::of_word(token.word, Ambiguity::Medium).is_some();
+        if may_be_level && let Some(found) = token.level(has_time && position == 0, has_plain_word) {
+            let start = text.len() - token.behind.len() - token.text.len();
+            return Some(HeaderLevel { end: start + found.end, ..found });
         }
-        let is_plain = !is_enclosed && matches!(suffix, b"" | b":" | b",") && !word.is_empty();
-        let ends_header =
-            token.is_empty() || token.starts_with(b"/") || (!is_enclosed && suffix.contains(&b'"'));
-        if ends_header || (is_plain && has_plain_word) {
+        if token.ends_header() || (has_plain_word && token.is_plain()) {
             return None;
         }
-        has_plain_word |= is_plain;
-        rest = behind;
+        has_plain_word |= token.is_plain();
+        rest = token.behind;
     }
     None
 }
@@ -112,19 +146,20 @@ pub fn skip_details(text: &[u8], has_level: bool) -> &[u8] {
 }
 
 fn skip_gap(text: &[u8]) -> &[u8] {
-    &text[text.iter().take_while(|byte| matches!(byte, b' ' | b'\t' | b'|')).count()..]
+    &text[run(text, |byte| matches!(byte, b' ' | b'\t' | b'|'))..]
 }
 
 /// Splits a word, or a bracket with all that it contains, from the start of `text`. It is empty at the end of the first line.
+#[inline(always)]
 fn take_token(text: &[u8]) -> (&[u8], &[u8]) {
     let text = skip_gap(text);
-    let word_end = || text.iter().position(|byte| *byte <= b' ' || *byte == b'|').unwrap_or(text.len());
-    text.split_at(bracket_end(text).unwrap_or_else(word_end))
+    let bracket = if text.starts_with(b"[") { bracket_end(text) } else { None };
+    text.split_at(bracket.unwrap_or_else(|| scan::word(text, b'|').len()))
 }
 
+/// The position behind the bracket that closes the one at the start of `text`.
 fn bracket_end(text: &[u8]) -> Option<usize> {
     let mut depth = 0usize;
-    text.first().filter(|first| **first == b'[')?;
     let closing = text.iter().take(BRACKET_BYTES_MAX).take_while(|byte| **byte != b'\n').position(|byte| {
         depth = depth + usize::from(*byte == b'[') - usize::from(*byte == b']');
         depth == 0

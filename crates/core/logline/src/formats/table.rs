@@ -2,7 +2,8 @@
 //!
 //! In a pattern, `<kind>` is a value of one of the kinds in [`super::pattern::Kind`], and `<name:kind>` makes it the field `name`. A space
 //! stands for one or more, and also matches at the end of a line. `{…}` is optional. All else stands for itself. Nothing is tried twice:
-//! a value or an optional part that has matched stays so, even if the rest then fails.
+//! a value or an optional part that has matched stays so, even if the rest then fails. A pattern can begin with `<month_time>`, a time
+//! that begins with the name of its month.
 //!
 //! Each row needs a line in `examples.txt`.
 
@@ -12,7 +13,7 @@ use model::log_level::LogLevel;
 pub struct Row {
     pub name: &'static str,
     pub pattern: &'static str,
-    /// Optional pieces behind the pattern, which the search for a level skips.
+    /// Optional parts behind the pattern, which are matched only when a field needs them.
     pub tail: &'static str,
     /// The level of all lines of the row.
     pub level: Option<LogLevel>,
@@ -58,7 +59,8 @@ pub const ROWS: &[Row] = &[
     row("python", "<level>:<logger:word>:<message>"),
     row("tomcat", "<time> <level> [<thread:text>] <logger:name> {- }<message>"),
     row("java.util.logging", "<time> <logger:word>{ <function:word>}\n<level>: <message>"),
-    row("celery", "[<time>: <level>/<process:text>] <message>"),
+    row("celery", "[<time>: <level>/<process:text>] {<task:word>[<task_id:word>]: }<message>"),
+    row("flask", "[<time>] <level> in <logger:word>: <message>"),
     row("gunicorn", "[<time>] [<pid:number>] [<level>] <message>"),
     row("loguru", "<time> | <level> | <source:word> - <message>"),
     row("dotnet", "<level>: <logger:word>[<event_id:number>] <message>"),
@@ -96,11 +98,11 @@ pub const ROWS: &[Row] = &[
     row("syslog", "<priority><message>"),
 
     // Access logs.
-    row("combined", "{<word>:<number> }<client:word> <word> <user:word> [<text>] {<request>}{<quoted>} <status>").then(COMBINED),
+    row("combined", "<common_log>").then(COMBINED),
     row("envoy", "<request> <status> <word> {<word> <word> <quoted> }<number> <bytes:number> <duration_ms:number> <word> <quoted> \
                   <user_agent:quoted> <quoted> <quoted> <address:quoted>").then("{ <upstream:word>}"),
     row("haproxy_access", "<client:address> [<text>] <word> <upstream:word>/<address:word> <word>/<word>/<word>/<word>/{+}\
-                           <duration_ms:number> <status> <bytes:word> <to_request><request>"),
+                           <duration_ms:number> <status> <bytes:word> <to_request>{<request>}"),
     row("aws", "{<word> <time> }<word> <client:address> <address:word> <word> {-1}{<duration_s:decimal>} <word> <status> <word> \
                 <number> <bytes:number> <request>").then("{ <user_agent:quoted>}{<text>:targetgroup/<upstream:word>/}"),
     row("gin", "[GIN] <text>| <status> | <duration:word> | <client:word> | <method> {<path:quoted>}{<path:word>}"),
@@ -118,6 +120,8 @@ pub const ROWS: &[Row] = &[
     row(GENERAL, "<header>"),
     // uvicorn, Django, PHP-FPM, and formats that administrators have defined.
     row("request", "{<client:address> - }<to_request><request> <status>").then(COMBINED),
+    // A client that speaks no HTTP leaves any text in the place of the request.
+    row("request", "<quoted> <status> <bytes:count><end>"),
     // Serilog, Next.js, and sentences that applications write themselves.
     row("request", "<to_method><method> <path:word>{ HTTP/<decimal>} {-> }{- }{responded }{status=}{status: }<status><outcome>")
         .then("<extras>"),

@@ -76,8 +76,8 @@ impl LevelFields {
 
     /// The level that a field states, if its name is in the list or is another one that loggers use.
     pub fn level(&self, name: &[u8], value: &[u8]) -> Option<RankedLevel> {
-        let position =
-            self.position(name).or_else(|| Some(self.names.len() + OTHER_FIELDS.position(name)?))?;
+        let of_others = || OTHER_FIELDS.position(name).map(|position| self.names.len() + position);
+        let position = self.position(name).or_else(of_others)?;
         // journald gives this priority to everything that a service prints, also to its errors.
         if name == b"PRIORITY" && value == b"6" {
             return None;

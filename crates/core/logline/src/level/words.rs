@@ -71,7 +71,9 @@ pub fn find(line: &[u8]) -> Option<LogLevel> {
 #[inline(always)]
 fn search_block(line: &[u8], start: usize) -> Option<LogLevel> {
     let chunk = |from: usize| line.get(from..).and_then(<[u8]>::first_chunk);
-    let found = find_bigrams(chunk(start)?, chunk(start + 1)?);
+    let first = chunk(start)?;
+    let second = chunk(start + 1)?;
+    let found = find_bigrams(first, second);
     // Eight bytes at a time, of which each is 0 or 1.
     let groups: [u64; BLOCK / 8] =
         std::array::from_fn(|at| found.as_chunks().0.get(at).map_or(0, |bytes| u64::from_le_bytes(*bytes)));

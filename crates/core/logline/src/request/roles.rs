@@ -29,8 +29,10 @@ pub enum Role {
     Duration(Duration),
 }
 
+pub const METHODS: [&[u8]; 7] = [b"GET", b"POST", b"PUT", b"DELETE", b"PATCH", b"HEAD", b"OPTIONS"];
+
 pub fn is_method(word: &[u8]) -> bool {
-    matches!(word, b"GET" | b"POST" | b"PUT" | b"DELETE" | b"PATCH" | b"HEAD" | b"OPTIONS")
+    METHODS.contains(&word)
 }
 
 pub fn parse_status(text: &[u8]) -> Option<u16> {
