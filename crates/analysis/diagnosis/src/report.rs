@@ -198,11 +198,22 @@ pub enum Unit {
 pub struct ServiceSummary {
     pub name: String,
     pub has_spans: bool,
+    /// Set if its requests were counted from its logs.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub access_log: Option<AccessLogQueries>,
     pub requests_per_second: Trend,
     pub failed_share: Trend,
     pub p95_seconds: Trend,
     pub lines_per_second: Trend,
     pub error_line_share: Trend,
+}
+
+/// LogQL for the lines behind the figures of a service whose requests were counted from its logs.
+#[derive(Clone, Debug, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct AccessLogQueries {
+    pub failed_requests: String,
+    pub error_lines: String,
 }
 
 /// One metric of a service over time. It is empty if the service has no such data.

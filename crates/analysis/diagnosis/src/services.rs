@@ -1,6 +1,7 @@
 //! The table of services.
 
-use crate::report::{ServiceSummary, Trend};
+use crate::queries;
+use crate::report::{AccessLogQueries, Language, ServiceSummary, Trend};
 use crate::system::{Node, System};
 use crate::thresholds::time::START_EVENTS_MIN;
 use crate::timeline::{Timeline, first_step, quantile, total, weighted_quantile};
@@ -49,15 +50,41 @@ fn summary(system: &System<'_>, node: &Node) -> ServiceSummary {
     };
     let mut count = requests.count.clone();
     Timeline::add(&mut count, &requests.strays);
+    let access_log = access_log_queries(system, node);
+    let mut error_lines = node.error_lines.clone();
+    if access_log.is_some() {
+        // The line of a failed request may have been stored without a level, or may call itself info.
+        for (errors, failed) in error_lines.iter_mut().zip(&requests.failed) {
+            *errors = errors.max(*failed);
+        }
+    }
     ServiceSummary {
         name: node.name.to_string(),
         has_spans: node.is_instrumented() && requests.queries.is_empty(),
+        access_log,
         requests_per_second: rate(&count),
         failed_share: share(&requests.failed, &count),
         p95_seconds: trend(timeline, node.is_instrumented(), timeline.present(), &p95),
         lines_per_second: rate(&node.lines),
-        error_line_share: share(&node.error_lines, &node.lines),
+        error_line_share: share(&error_lines, &node.lines),
     }
+}
+
+/// Returns `None` unless the failures of `node` were counted from its logs. Where a figure counts two kinds of
+/// lines, its query selects the more frequent kind.
+fn access_log_queries(system: &System<'_>, node: &Node) -> Option<AccessLogQueries> {
+    let requests = &node.requests;
+    let in_range = |counts: &[f64]| total(counts, &(system.timeline.range_start..system.timeline.steps));
+    let failed = in_range(&requests.failed);
+    let is_mostly_rejected = 2.0 * in_range(&requests.rejected) > failed;
+    let query = if is_mostly_rejected { &requests.queries.rejections } else { &requests.queries.failures };
+    let failed_requests = query.as_ref().filter(|query| query.language == Language::Logql)?.text.clone();
+    let error_lines = if failed > in_range(&node.error_lines) {
+        failed_requests.clone()
+    } else {
+        queries::error_lines(system, &node.name).text
+    };
+    Some(AccessLogQueries { failed_requests, error_lines })
 }
 
 /// Returns the last five minutes, or the whole steps since the service has started if these are fewer. The step

@@ -28,8 +28,10 @@ mod value;
 
 pub use level::names::{LevelFields, RankedLevel};
 pub use level::{FoundLevel, LevelReader, LevelSource};
+pub use line::REQUEST_FIELDS;
 pub use line::{Format, Line};
+pub use pairs::begins_with_pair;
 pub use request::duration::{Duration, Unit};
-pub use request::roles::RequestSigns;
-pub use request::{Certainty, Request};
+pub use request::roles::{RequestSigns, Role, role_of};
+pub use request::{Certainty, GRPC_FAILURES, Request};
 pub use value::Value;

@@ -24,7 +24,7 @@ const MESSAGE: &str = "message";
 const ROUTE: &str = "route";
 const DURATION_S: &str = "duration_s";
 /// The fields that a request has in any format.
-const REQUEST_FIELDS: [&str; 5] = [METHOD, PATH, STATUS, ROUTE, DURATION_S];
+pub const REQUEST_FIELDS: [&str; 5] = [METHOD, PATH, STATUS, ROUTE, DURATION_S];
 
 /// The format of a line. Of several formats within each other, it is the innermost.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -119,6 +119,16 @@ impl<'t> Line<'t> {
     /// The format.
     pub fn format(&self) -> Format {
         self.format
+    }
+
+    /// Whether the line is JSON, or logfmt without words between its pairs.
+    pub fn has_only_fields(&self) -> bool {
+        if self.format != Format::Logfmt {
+            return self.format == Format::Json;
+        }
+        let mut pairs = Pairs::new(&self.text[self.inner..]);
+        pairs.by_ref().for_each(drop);
+        !pairs.has_text
     }
 
     /// The time of the line, as it is written.
@@ -274,7 +284,8 @@ impl<'t> Line<'t> {
         best.map(|(_, value)| value)
     }
 
-    fn own_fields<'l>(&'l self, visit: &mut impl FnMut(&str, Value<'l>)) {
+    /// Visits the fields that [`Self::fields`] has before those of a request in any format.
+    pub fn own_fields<'l>(&'l self, visit: &mut impl FnMut(&str, Value<'l>)) {
         for (at, (name, value)) in self.all_captures().iter(&self.text).enumerate() {
             // The field of an inner format hides that of its envelope.
             if self.all_captures().iter(&self.text).skip(at + 1).all(|(later, _)| later != name) {

@@ -24,7 +24,7 @@ const PROGRAMS: [(&str, Unit); 9] = [
     ("Elapsed", Unit::Milliseconds),
 ];
 /// The codes of gRPC that mean a failure of the server.
-const GRPC_FAILURES: [&[u8]; 6] =
+pub const GRPC_FAILURES: [&[u8]; 6] =
     [b"Unknown", b"DeadlineExceeded", b"Unimplemented", b"Internal", b"Unavailable", b"DataLoss"];
 /// Words in the message of a call that the service has made itself.
 const CALL_WORDS: [&str; 7] =

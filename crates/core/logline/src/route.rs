@@ -12,17 +12,18 @@ const SEGMENT_BYTES_MAX: usize = 40;
 /// The path of `target` without its host, query and ids. For example, `https://shop/users/42/orders?page=2` gives
 /// `/users/{id}/orders`. It is empty if `target` has no path.
 pub fn of(target: &[u8]) -> Cow<'_, [u8]> {
-    let target = &target[..memchr::memchr3(b'?', b'#', b' ', target).unwrap_or(target.len())];
-    let path = match target {
-        [b'/', ..] => target,
-        _ => path_of_url(target).unwrap_or_default(),
-    };
-    let segments = || path.split(|byte| *byte == b'/').skip(1).enumerate();
-    if segments().all(|(at, segment)| at < SEGMENTS_MAX && !is_id(segment)) {
+    let path = path_of(target);
+    if segments(path).all(|(at, segment)| at < SEGMENTS_MAX && !is_id(segment)) {
         return path.into();
     }
     let mut route = Vec::with_capacity(path.len() + ID.len());
-    for (at, segment) in segments().take(SEGMENTS_MAX + 1) {
+    append(path, &mut route);
+    route.into()
+}
+
+/// Appends the text that [`of`] returns to `route`, for a caller that reuses a buffer.
+pub fn append(target: &[u8], route: &mut Vec<u8>) {
+    for (at, segment) in segments(path_of(target)).take(SEGMENTS_MAX + 1) {
         route.push(b'/');
         route.extend_from_slice(match at {
             SEGMENTS_MAX => REST.as_bytes(),
@@ -30,7 +31,18 @@ pub fn of(target: &[u8]) -> Cow<'_, [u8]> {
             _ => segment,
         });
     }
-    route.into()
+}
+
+fn path_of(target: &[u8]) -> &[u8] {
+    let target = &target[..memchr::memchr3(b'?', b'#', b' ', target).unwrap_or(target.len())];
+    match target {
+        [b'/', ..] => target,
+        _ => path_of_url(target).unwrap_or_default(),
+    }
+}
+
+fn segments(path: &[u8]) -> impl Iterator<Item = (usize, &[u8])> {
+    path.split(|byte| *byte == b'/').skip(1).enumerate()
 }
 
 fn path_of_url(url: &[u8]) -> Option<&[u8]> {

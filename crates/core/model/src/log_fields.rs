@@ -18,6 +18,8 @@ pub const POINTS: Readers = Readers(2);
 pub const LINES: Readers = Readers(4);
 /// Selects the names that the agent reads when it decides which log lines to hold back or drop.
 pub const AGENT: Readers = Readers(8);
+/// Selects the names of the labels and structured metadata in which joins and searches expect an id.
+pub const ID_LABELS: Readers = Readers(64);
 /// Selects the names for the time of a line that applications also use for their own data. They count only where the place of the
 /// time is learned from many lines of a file.
 pub const FILES: Readers = Readers(16);
@@ -43,6 +45,25 @@ impl Field {
     /// The names that `reader` looks for.
     pub fn names(self, reader: Readers) -> impl Iterator<Item = &'static str> + Clone {
         self.0.iter().filter(move |(_, readers)| readers.0 & reader.0 != 0).map(|(name, _)| *name)
+    }
+
+    /// [`Self::names`] for a constant.
+    ///
+    /// # Panics
+    /// If `reader` has not exactly `N` names, which fails the compilation of the constant.
+    pub const fn name_array<const N: usize>(self, reader: Readers) -> [&'static str; N] {
+        let mut names = [""; N];
+        let mut count = 0;
+        let mut rest = self.0;
+        while let [(name, readers), others @ ..] = rest {
+            if readers.0 & reader.0 != 0 {
+                names[count] = *name;
+                count += 1;
+            }
+            rest = others;
+        }
+        assert!(count == N);
+        names
     }
 }
 
@@ -210,23 +231,25 @@ pub const LABELS: Field = Field(&[
 
 /// The id of the trace in which a record was written.
 pub const TRACE_ID: Field = Field(&[
-    ("trace_id", ALL),
+    ("trace_id", ALL.and(ID_LABELS)),
     ("trace.id", ALL),
-    ("traceId", ALL),
-    ("traceID", ALL),
-    ("TraceId", ALL),
-    ("traceid", ALL),
+    ("traceId", ALL.and(ID_LABELS)),
+    ("traceID", ALL.and(ID_LABELS)),
+    ("TraceId", ALL.and(ID_LABELS)),
+    ("traceid", ALL.and(ID_LABELS)),
     ("otelTraceID", ALL),
+    // In the text of a line, this field is often a stack trace.
+    ("trace", ID_LABELS),
 ]);
 
 /// The id of the span in which a record was written.
 pub const SPAN_ID: Field = Field(&[
-    ("span_id", ALL),
+    ("span_id", ALL.and(ID_LABELS)),
     ("span.id", ALL),
-    ("spanId", ALL),
-    ("spanID", ALL),
-    ("SpanId", ALL),
-    ("spanid", ALL),
+    ("spanId", ALL.and(ID_LABELS)),
+    ("spanID", ALL.and(ID_LABELS)),
+    ("SpanId", ALL.and(ID_LABELS)),
+    ("spanid", ALL.and(ID_LABELS)),
     ("otelSpanID", ALL),
 ]);
 

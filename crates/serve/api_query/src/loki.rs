@@ -1,5 +1,6 @@
 //! Loki's API for queries, and the additions to it.
 
+mod description;
 pub mod detected;
 pub mod drilldown_limits;
 mod escaped_names;

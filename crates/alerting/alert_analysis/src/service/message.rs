@@ -96,6 +96,12 @@ fn most_frequent_error(streams: &[ResultStream]) -> Option<(String, String)> {
             lines.push(ErrorLine { text, labels: &stream.labels, error });
         }
     }
+    // The lines of an access log repeat that requests have failed, and could outnumber those that say why.
+    let is_message =
+        |line: &ErrorLine<'_>| !line.error.kind.is_empty() || status_of_failed_request(&line.text).is_none();
+    if lines.iter().any(is_message) {
+        lines.retain(is_message);
+    }
     let (plain, exceptions): (Vec<_>, Vec<_>) = lines.iter().partition(|line| line.error.kind.is_empty());
     // Exceptions come last, because the last cluster wins a tie and an exception is more informative than a
     // plain message.

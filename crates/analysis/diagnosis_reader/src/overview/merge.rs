@@ -60,6 +60,7 @@ fn services(recent: Vec<ServiceSummary>, overview: Vec<ServiceSummary>, share: f
         let row = ServiceSummary {
             name: own.name.clone(),
             has_spans: own.has_spans,
+            access_log: own.access_log.or(whole.access_log),
             requests_per_second: trend(&own.requests_per_second, whole.requests_per_second, share),
             failed_share: trend(&own.failed_share, whole.failed_share, share),
             p95_seconds: trend(&own.p95_seconds, whole.p95_seconds, share),

@@ -171,6 +171,7 @@ pub(crate) async fn response(
     let stats = response_stats(&outcome.stats, request.resources.queue_time);
     let metadata = ResponseMetadata {
         is_categorized: categorize,
+        describe: super::description::requested(request)?,
         warnings: [outcome.warnings, request.notes.warnings(), request.missing.tell()].concat(),
         cursor: outcome.next_cursor.map(pagination::cursor_text),
         columns: outcome.columns,

@@ -41,7 +41,9 @@ fn failed_requests_without_a_message_are_found_by_their_status() {
         r#"192.0.2.1 - - [30/Dec/2026:21:00:00 +0000] "GET /cart HTTP/1.1" 503 12 "-" "curl/8.5.0""#,
         r#"{"request":"GET /cart HTTP/1.1","status":"503","request_time":"0.250"}"#,
     ] {
-        assert_eq!(found(&[], &[line, line]), ["status 503", r#"| parse | status="503""#]);
+        let alone: [String; 2] = most_frequent_error(&[stream(&[], &[line, line])]).unwrap().into();
+        assert_eq!(alone, ["status 503", r#"| parse | status="503""#]);
+        assert_eq!(found(&[], &[line, line])[0], "something rare");
     }
     let line = r#"{"msg":"pool exhausted","method":"GET","path":"/cart","status":503}"#;
     assert_eq!(found(&[], &[line, line])[1], r#"|= "pool exhausted""#);
