@@ -96,4 +96,21 @@ KEYS = {
     "flask": Key(PYTHON, AS_INFO, {"not a request": 400}, {"] ERROR in app": "error", "WARNING: This": "warn"}),
     "python-json-logger": Key(PYTHON),
     "morgan": Key(NODE, BARE, crash=NODE_CRASH),
+    "bunyan": Key(NODE, crash=NODE_CRASH),
+    "log4js": Key(NODE, crash=NODE_CRASH),
+    "consola": Key(NODE, crash=NODE_CRASH),
+    "fastify": Key(NODE, AS_INFO, labels={'{"level":30,': "info", '{"level":50,': "error"}, crash=NODE_CRASH),
+    "koa": Key(NODE, BARE, crash=NODE_CRASH),
+    "hclog": Key(GO),
+    "go-kit": Key(GO),
+    "slf4j-simple": Key(JAVA),
+    "chi": Key(GO, BARE),
+    "absl": Key(PYTHON),
+    "aiohttp": Key(PYTHON, AS_INFO, {"UNKNOWN /": 400}, {"INFO:aiohttp": "info", "ERROR:aiohttp": "error"}, ("KeyError",)),
+    "tornado": Key(PYTHON, AS_INFO, labels={"[I ": "info", "[W ": "warn", "[E ": "error"}, exceptions=("KeyboardInterrupt",)),
+    "lighttpd": Key(statuses={"/fail": 503, "/invoice": 503, '"  "': 400}, labels={"[note]": "info"}),
+    "mosquitto": Key(labels={": Error: ": "error"}),
+    "etcd": Key(
+        labels={" I | ": "info", " N | ": "info", " W | ": "warn", " C | ": "critical", " INFO: ": "info", "[WARNING]": "warn"}
+    ),
 }

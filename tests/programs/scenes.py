@@ -6,6 +6,7 @@ import time
 from collections.abc import Callable, Iterator
 from contextlib import suppress
 from dataclasses import dataclass
+from pathlib import Path
 from signal import SIGINT, SIGSEGV
 
 from harness.ports import HOST
@@ -111,6 +112,11 @@ def uncaught_error(run: Recorder) -> None:
     run.expect_report("stderr")
     request("/crash")
     run.wait_for_end()
+
+
+def uncaught_interrupt(run: Recorder) -> None:
+    run.expect_report("stderr")
+    run.stop(SIGINT)
 
 
 def failed_request(run: Recorder) -> None:
@@ -229,6 +235,34 @@ def mongodb(run: Recorder) -> None:
     run.stop()
 
 
+def mosquitto(run: Recorder) -> None:
+    run.start("mosquitto")
+    run.wait_for_text("running")
+    for client in ("shop-1041", "error-reporter", "level=fatal", "WARNING"):
+        run.beside(f"mosquitto_pub -h {HOST} -i {client} -t orders -m placed").wait()
+        time.sleep(0.7)
+    send("GET /search?q=error HTTP/1.1\r\n\r\n", 1883, 2)
+    run.stop()
+    run.start("mosquitto -c missing.conf")
+    run.wait_for_end()
+    run.beside("mosquitto")
+    time.sleep(2)
+    run.start("mosquitto")
+    run.wait_for_end()
+
+
+def etcd(run: Recorder) -> None:
+    run.start("etcd --name error-pages")
+    run.wait_for_text("ready to serve")
+    for path in ("/health", "/search?q=error"):
+        send(f"GET {path} HTTP/1.0\r\n\r\n", 2379, 2)
+    run.stop()
+    run.start(f"{run.command} --listen-client-urls {HOST}")
+    run.wait_for_end()
+    run.start("etcd --name error-pages --data-dir /missing")
+    run.wait_for_end()
+
+
 def tomcat(run: Recorder) -> None:
     classes = "webapps/ROOT/WEB-INF/classes/com/example/shop"
     prepare = f"""cp -r /opt/tomcat/conf . && mkdir -p logs temp {classes} &&
@@ -242,7 +276,7 @@ def tomcat(run: Recorder) -> None:
 
 
 def java(main: str, *libraries: str) -> str:
-    path = ":".join(f"/opt/java/{name}" for name in ("classes", *libraries))
+    path = ":".join(str(Path("/opt/java", name)) for name in ("classes", *libraries))
     return f"java -XX:TieredStopAtLevel=1 -Dlog4j2.level=INFO -cp {path} com.example.shop.{main}"
 
 
@@ -260,6 +294,7 @@ FLASK = f"python3 -m flask --app with_flask run --port {PORT}"
 RAILS = f"puma --environment production --bind tcp://{HOST}:{PORT} rails.ru"
 SPRING = f"{java('WithSpring', 'spring/*')} --server.address={HOST}"
 LOGBACK = java("WithLogback", "spring/logback-classic.jar", "spring/logback-core.jar", "spring/slf4j-api.jar")
+SLF4J_SIMPLE = java("WithLogback", "/usr/share/java/slf4j-simple.jar", "/usr/share/java/slf4j-api.jar")
 
 PROGRAMS = {
     "nginx": Program(web(f"nginx -e stderr -p {HOME} -c nginx.conf", JSON, worker_segfault)),
@@ -304,4 +339,19 @@ PROGRAMS = {
     "flask": Program(web(FLASK, PAGE, shutdown), "Europe/Paris"),
     "python-json-logger": Program(logger("python3 with_json_logger.py", SQL)),
     "morgan": Program(web("node with_express.js dev", JSON, uncaught_error)),
+    "bunyan": Program(logger("node with_logger.js bunyan", SQL)),
+    "log4js": Program(logger("node with_logger.js log4js", JSON), "Europe/Berlin"),
+    "consola": Program(logger("node with_logger.js consola", PAGE)),
+    "fastify": Program(web("node with_fastify.js", PAGE, uncaught_error)),
+    "koa": Program(web("node with_koa.js", SQL, uncaught_error)),
+    "hclog": Program(logger("/opt/shop hclog", SQL), "America/Denver"),
+    "go-kit": Program(logger("/opt/shop kit", PAGE)),
+    "slf4j-simple": Program(logger(SLF4J_SIMPLE, JSON), corrections=(r"java\.lang\.", "Caused by: ", "\t")),
+    "chi": Program(web("/opt/shop chi", JSON, failed_request)),
+    "absl": Program(logger("python3 with_absl.py", JSON)),
+    "aiohttp": Program(web("python3 with_aiohttp.py", PAGE, failed_restart)),
+    "tornado": Program(web("python3 with_tornado.py", SQL, uncaught_interrupt), "Asia/Seoul"),
+    "lighttpd": Program(web("lighttpd -D -f lighttpd.conf", JSON, shutdown), "Europe/London"),
+    "mosquitto": Program(mosquitto),
+    "etcd": Program(etcd),
 }

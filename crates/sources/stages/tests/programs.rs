@@ -66,7 +66,7 @@ fn entries_of_an_old_container_equal_the_log_calls() {
 
 fn check(form: Form) {
     let recordings = recordings();
-    assert!(recordings.len() >= 42, "{RECORDINGS} has only {} recordings", recordings.len());
+    assert!(recordings.len() >= 57, "{RECORDINGS} has only {} recordings", recordings.len());
     assert!(
         EXCEPTIONS.iter().all(|(name, _)| recordings.contains_key(*name)),
         "an exception has no recording"

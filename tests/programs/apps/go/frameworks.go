@@ -3,8 +3,11 @@ package main
 import (
 	"io"
 	"log"
+	"net/http"
 
 	"github.com/gin-gonic/gin"
+	"github.com/go-chi/chi/v5"
+	chimiddleware "github.com/go-chi/chi/v5/middleware"
 	"github.com/labstack/echo/v4"
 	"github.com/labstack/echo/v4/middleware"
 	gommon "github.com/labstack/gommon/log"
@@ -43,4 +46,21 @@ func serveEcho() {
 		return nil
 	})
 	log.Fatal(server.Start("127.0.0.1:8080"))
+}
+
+func serveChi() {
+	router := chi.NewRouter()
+	router.Use(chimiddleware.Logger, chimiddleware.Recoverer)
+	answer := func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "ok") }
+	router.Get("/orders/{number}", answer)
+	router.Get("/search", answer)
+	router.Post("/log", func(w http.ResponseWriter, r *http.Request) {
+		text, _ := io.ReadAll(r.Body)
+		log.Print(string(text))
+		answer(w, r)
+	})
+	router.Get("/fail", func(http.ResponseWriter, *http.Request) { panic(charge()) })
+	router.Get("/invoice", func(http.ResponseWriter, *http.Request) { panic(invoice()) })
+	router.Get("/crash", func(http.ResponseWriter, *http.Request) { total(nil) })
+	log.Fatal(http.ListenAndServe("127.0.0.1:8080", router))
 }

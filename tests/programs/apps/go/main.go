@@ -78,6 +78,12 @@ func main() {
 		serveGin()
 	case "echo":
 		serveEcho()
+	case "chi":
+		serveChi()
+	case "hclog":
+		serveHclog()
+	case "kit":
+		serveKit()
 	case "slog":
 		serve(logger{
 			"info":   func(text string) { slog.Info(text) },
