@@ -23,6 +23,10 @@ const OLD_AGE_NS: i64 = 3600 * SECOND_NS;
 const EXCEPTIONS: &[(&str, &[Form])] = &[
     // Its development server starts with two calls of several plain sentences.
     ("django", &[File, Docker, OldFile, OldDocker]),
+    // Its banner has two plain sentences.
+    ("echo", &[File, Docker, OldFile, OldDocker]),
+    // Its warning about proxies at the start has a plain sentence as its second line.
+    ("gin", &[File, Docker, OldFile, OldDocker]),
 ];
 
 /// How the output of a program reaches the agent.
@@ -77,7 +81,7 @@ fn check(form: Form) {
         let is_exception = EXCEPTIONS.iter().any(|(known, forms)| known == name && forms.contains(&form));
         match (found.is_empty(), is_exception) {
             (true, true) => {
-                failures.push(format!("{name} passes as {form:?}; remove it from the exceptions"))
+                failures.push(format!("{name} passes as {form:?}; remove it from the exceptions"));
             }
             (false, false) => failures.push(format!("{name} fails as {form:?}:\n  {}", found.join("\n  "))),
             _ => {}
