@@ -38,8 +38,7 @@ const TYPED_SEARCH = /^(?:-?(?:(?:[a-z][\w.-]*[=:])?"[^"]*"|[^\s"()[\]{}-][^\s"(
 const QUOTED_PAIR = /(?<=^|\s)([a-z][\w.-]*=)"(?=[\w/])/gi
 
 /** Parentheses around alternatives belong to a typed search. */
-const isTypedSearch = (words: string) =>
-  TYPED_SEARCH.test(words.includes(' OR ') ? words.replace(/[()]/g, '') : words)
+const isTypedSearch = (words: string) => TYPED_SEARCH.test(words.includes(' OR ') ? words.replace(/[()]/g, '') : words)
 
 /** The words of any text. The first word of a quoted value stays with its name, so that it is found as a field. */
 const plainWords = (text: string) =>

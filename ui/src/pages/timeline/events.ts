@@ -51,7 +51,8 @@ const TECHNICAL =
 
 function searchedNames(names: string[], signal: AbortSignal): string[] {
   const own = names.filter((name) => !TECHNICAL.test(name))
-  if (own.length > NAMES_MAX) incomplete.add([`only ${NAMES_MAX} of ${own.length} attributes of spans were searched`], signal)
+  if (own.length > NAMES_MAX)
+    incomplete.add([`only ${NAMES_MAX} of ${own.length} attributes of spans were searched`], signal)
   return own.toSorted((a, b) => Number(NAMING.test(b)) - Number(NAMING.test(a))).slice(0, NAMES_MAX)
 }
 

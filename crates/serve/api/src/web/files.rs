@@ -1,7 +1,7 @@
 //! Files of the web application. Written by `npm run build` in `ui/`.
 
 /// Part of the files' paths that changes with their content.
-pub const VERSION: &str = "v-afa692a94a30";
+pub const VERSION: &str = "v-fe3677f8503d";
 
 /// Name and content of each file.
 #[rustfmt::skip]
@@ -40,7 +40,6 @@ pub const FILES: &[(&str, &[u8])] = &[
     ("FormDialog.js", include_bytes!("files/FormDialog.js")),
     ("Heatmap.js", include_bytes!("files/Heatmap.js")),
     ("Home.js", include_bytes!("files/Home.js")),
-    ("ImpliedLevelsNote.js", include_bytes!("files/ImpliedLevelsNote.js")),
     ("Incident.js", include_bytes!("files/Incident.js")),
     ("IncidentAlerts.js", include_bytes!("files/IncidentAlerts.js")),
     ("IngestRuleForm.js", include_bytes!("files/IngestRuleForm.js")),
@@ -55,6 +54,7 @@ pub const FILES: &[(&str, &[u8])] = &[
     ("MatcherRows.js", include_bytes!("files/MatcherRows.js")),
     ("MetricResult.js", include_bytes!("files/MetricResult.js")),
     ("Metrics.js", include_bytes!("files/Metrics.js")),
+    ("MissingParserNote.js", include_bytes!("files/MissingParserNote.js")),
     ("NewPassword.js", include_bytes!("files/NewPassword.js")),
     ("NoData.js", include_bytes!("files/NoData.js")),
     ("NoLines.js", include_bytes!("files/NoLines.js")),

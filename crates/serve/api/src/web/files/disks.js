@@ -1,1 +1,1 @@
-import{X as e}from"./app.js";var t=t=>e(`cluster/disks`,{},{signal:t});export{t};
+import{q as e}from"./app.js";var t=t=>e(`cluster/disks`,{},{signal:t});export{t};

@@ -1,1 +1,1 @@
-import{X as e,it as t}from"./app.js";var n;function r(){return n??=e(`ui/manual/pages.json`,{},{immediate:!0}).then(e=>new Map(Object.entries(e)),e=>{throw n=void 0,e})}var i=e=>t(`ui/manual/${e}`);export{i as n,r as t};
+import{q as e,tt as t}from"./app.js";var n;function r(){return n??=e(`ui/manual/pages.json`,{},{immediate:!0}).then(e=>new Map(Object.entries(e)),e=>{throw n=void 0,e})}var i=e=>t(`ui/manual/${e}`);export{i as n,r as t};

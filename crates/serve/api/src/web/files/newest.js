@@ -1,1 +1,1 @@
-import{X as e}from"./app.js";async function t(t,n,r){return(await e(`trefoil/api/v1/newest`,{signal:t,selector:n},{signal:r})).timeMs}export{t};
+import{q as e}from"./app.js";async function t(t,n,r){return(await e(`trefoil/api/v1/newest`,{signal:t,selector:n},{signal:r})).timeMs}export{t};

@@ -1,1 +1,1 @@
-import{U as e,Xt as t,Y as n,qt as r}from"./app.js";import{i}from"./documents.js";async function a(a){try{let{content:e}=await i(`view`,a);r(`${t}ui/${e.address}`)}catch(t){e.show(`The view could not be opened: ${n(t).message}`)}}export{a as t};
+import{B as e,K as t,Wt as n,qt as r}from"./app.js";import{i}from"./documents.js";async function a(a){try{let{content:e}=await i(`view`,a);n(`${r}ui/${e.address}`)}catch(n){e.show(`The view could not be opened: ${t(n).message}`)}}export{a as t};
