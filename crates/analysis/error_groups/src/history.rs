@@ -120,10 +120,8 @@ impl Reader {
             [hour, all].into_iter().flat_map(|time| [(Signal::Line, time), (Signal::Span, time)])
         {
             let undecided = collector.groups.values().filter(|group| {
-                group.signal == signal
-                    && !group.is_request
-                    && group.first.ts_ns >= range.start_ns
-                    && !history.has_begun(group, range)
+                let may_be_new = !group.is_request && group.first.ts_ns >= range.start_ns;
+                group.signal == signal && may_be_new && !history.has_begun(group, range)
             });
             let names: BTreeSet<String> = undecided.map(|group| group.service.name.clone()).collect();
             if !names.is_empty() {

@@ -26,6 +26,7 @@ mod scan;
 pub mod time;
 mod value;
 
+pub use formats::table::GENERAL;
 pub use level::names::{LevelFields, RankedLevel};
 pub use level::{FoundLevel, LevelReader, LevelSource};
 pub use line::REQUEST_FIELDS;

@@ -3,7 +3,7 @@
 
 use crate::QueryRequest;
 use api_common::error::{HttpError, HttpResult};
-use logline::{Format, Line};
+use logline::{Format, GENERAL, Line};
 use model::log_fields::{self, LINES, is_named};
 use model::log_level::LogLevel;
 use model::{Labels, ResultLine};
@@ -134,7 +134,7 @@ fn take_message(line: &Line<'_>, fields: &mut [Field]) -> Option<String> {
     }
     // A header of the general format can have parts that no field keeps.
     let has_known_header =
-        matches!(line.format(), Format::Logger(name) | Format::Access(name) if name != "general");
+        matches!(line.format(), Format::Logger(name) | Format::Access(name) if name != GENERAL);
     for field in fields {
         field.is_listed &=
             has_known_header && field.name != "message" && line.format_field(&field.name).is_some();
