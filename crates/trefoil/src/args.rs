@@ -141,7 +141,7 @@ pub enum Command {
     Load(LoadOptions),
     /// Import the data of Loki, Tempo, Prometheus, Mimir, Thanos or VictoriaMetrics: `trefoil import --loki loki.yaml`
     Import(ImportOptions),
-    /// Push log lines with the current time, from a pipe or files: `tail -F app.log | trefoil push - --label app=shop`
+    /// Push single lines with the current time, from a pipe or files: `tail -F app.log | trefoil push - --label app=shop`
     Push(PushOptions),
     /// Push test log lines and query them; fails when lines are missing, duplicated or out of order
     Canary(CanaryOptions),

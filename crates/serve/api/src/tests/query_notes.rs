@@ -86,6 +86,7 @@ async fn an_empty_result_names_the_parser_that_a_filter_lacks() {
         (LOGS, r#"{a="b"} | size > 5"#, true),
         (LOGS, r#"{a="b"} | size > 5 | stats count() by (a)"#, true),
         ("/loki/api/v1/query?query", r#"rate({a="b"} | size="1000001" [1m])"#, true),
+        (LOGS, r#"{a="b"} | size > 5 | stats count()"#, true),
         (LOGS, r#"{a="b"} | weight > 5"#, false),
         (LOGS, r#"{a="b"} | a="c""#, false),
         (LOGS, r#"{a="b"} | parse | size < 5"#, false),

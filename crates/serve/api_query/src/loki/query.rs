@@ -18,7 +18,7 @@ pub async fn range(request: QueryRequest) -> HttpResult {
     let range = TimeRange::new(query.start_ns, query.end_ns);
     let mut outcome = run_range(&request, query).await?;
     outcome.warnings.extend(detail::ask_for_query(&request, &text, range).await);
-    if is_empty(&outcome.answer) {
+    if finds_nothing(&outcome.answer) {
         missing_parser::explain(&request, range).await;
     }
     response(&request, outcome, categorize).await
@@ -29,7 +29,7 @@ pub async fn instant(request: QueryRequest) -> HttpResult {
     let query = instant_query(&request)?;
     let range = TimeRange::new(query.time_ns, query.time_ns);
     let outcome = run_instant(&request, query).await?;
-    if is_empty(&outcome.answer) {
+    if finds_nothing(&outcome.answer) {
         missing_parser::explain(&request, range).await;
     }
     let categorize = request.has_categorized_labels();
@@ -145,6 +145,13 @@ pub(crate) fn engine(request: &QueryRequest) -> LogEngine {
         .logs()
         .with_memory(request.resources.memory.clone())
         .with_excess_series(request.excess_series())
+}
+
+/// A table without `by` has a row even if it counts no line.
+fn finds_nothing(answer: &QueryResult) -> bool {
+    let has_only_zeros =
+        matches!(answer, QueryResult::Vector(points) if points.iter().all(|point| point.value == 0.0));
+    has_only_zeros || is_empty(answer)
 }
 
 fn is_empty(answer: &QueryResult) -> bool {
