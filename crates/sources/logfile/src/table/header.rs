@@ -41,12 +41,11 @@ impl Header {
             return Some(header);
         }
         let is_sentence = first.text.windows(2).any(|pair| pair == [separator, b' ']);
-        let has_log_name = header.names.iter().any(|name| LOG_NAMES.contains(&name.as_str()));
         let has_values = (0..first.cells.len()).any(|column| has_only_values(rows, column));
         let is_regular = is_regular(rows) && rows.first()?.cells.len() >= first.cells.len();
         let column = rows.first()?.cells.iter().position(|cell| is_date_with_time(cell));
         header.time_source = column.map_or(TimeSource::Text, TimeSource::Column);
-        (!is_sentence && is_regular && (has_log_name || has_values)).then_some(header)
+        (!is_sentence && is_regular && (header.has_log_name() || has_values)).then_some(header)
     }
 
     /// The object of `row`, without its empty cells. A cell without a name is called `column_6`, for example.
@@ -58,6 +57,10 @@ impl Header {
         };
         let members = row.cells.iter().enumerate().filter(|(_, cell)| !cell.is_empty()).map(member);
         format!("{{{}}}", Vec::from_iter(members).join(",")).into_bytes()
+    }
+
+    pub fn has_log_name(&self) -> bool {
+        self.names.iter().any(|name| LOG_NAMES.contains(&name.as_str()))
     }
 
     fn has_named_time(&self, row: &Row) -> bool {

@@ -38,6 +38,14 @@ impl<'a> Rows<'a> {
         &self.reader.get_ref().lines
     }
 
+    /// The next line as it is written, or `None` at the end.
+    ///
+    /// # Errors
+    /// Errors of the input, after the lines before them.
+    pub fn next_line(&mut self) -> Result<Option<&[u8]>> {
+        self.reader.get_mut().lines.next_line()
+    }
+
     /// The next row, or `None` at the end.
     ///
     /// # Errors

@@ -69,6 +69,39 @@ fn a_first_line_that_may_be_an_event_is_kept() {
 }
 
 #[test]
+fn a_header_is_found_below_other_lines() {
+    let table = "time;user\r\n2026-03-14 10:00:00;\"anna\"\r\n";
+    let row = r#"{"time":"2026-03-14 10:00:00","user":"anna"}"#;
+    for (text, expected) in [
+        (format!("sep=;\r\n{table}"), vec![row]),
+        (format!("sep=|\nLogins\n{table}").replace(';', "|"), vec!["Logins", row]),
+        (format!("Logins;\n;\n{table}"), vec!["Logins;", row]),
+        (format!("The \"logins\n\n{table}"), vec!["The \"logins", row]),
+        (
+            format!("# Exported: 2017-12-28\n# By: ben\n{table}"),
+            vec!["# Exported: 2017-12-28", "# By: ben", row],
+        ),
+        (format!("```csv\n{table}```\n\nThat is all; bye\n"), vec!["```csv", row, "```", "That is all; bye"]),
+    ] {
+        let expected = Vec::from_iter(expected.iter().map(|text| format!("2026-03-14T10:00:00Z {text}")));
+        assert_eq!(entries(&text), expected);
+    }
+}
+
+#[test]
+fn a_text_log_with_commas_is_no_table() {
+    for text in [
+        "Starting\nanna,ben\n2026-03-14 10:00:00,123 INFO ready\n2026-03-14 10:00:01,123 INFO done\n",
+        "2026-03-14 09:00:00 INFO report\ntime,user,amount\n2026-03-14 10:00:00,anna,5\n",
+        "Starting\ntime,user,amount\n2026-03-14 10:00:00,anna,5\n2026-03-14 10:00:01 a\n2026-03-14 10:00:02 b\n",
+        "anna,login,5\nben,logout,none\ncarl,login,7\n",
+    ] {
+        let stored = String::from_iter(entries(text).iter().map(|entry| entry[21..].to_owned() + "\n"));
+        assert_eq!(stored, text);
+    }
+}
+
+#[test]
 fn a_row_that_is_too_long_is_split_without_a_loss() {
     let start = "time,message\n2026-03-14 10:00:00,\"a\nb\"\n2026-03-14 10:00:01,\"";
     let lines = LINE_BYTES_MAX / 100;
