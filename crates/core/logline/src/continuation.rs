@@ -160,6 +160,8 @@ pub(crate) fn is_go_function(line: &[u8]) -> bool {
 pub(crate) fn begins_crash(line: &[u8]) -> bool {
     let starts = [
         &b"panic: "[..],
+        // A panic that chi has recovered from.
+        b" panic: ",
         b"fatal error: ",
         b"FATAL ERROR: ",
         b"Fatal Python error: ",

@@ -11,6 +11,8 @@ use model::log_level::{Ambiguity, LogLevel};
 const LEVEL_BYTES_MAX: usize = 100;
 /// Loggers pad a level with at most this many spaces.
 const PADDING_MAX: usize = 3;
+/// Koa writes these before a request that arrives, is answered, fails or is aborted.
+const KOA_ARROWS: [&[u8]; 4] = [b"  <-- ", b"  --> ", b"  xxx ", b"  -x- "];
 
 /// The kind of an entry, as its first line tells it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -63,7 +65,8 @@ pub(crate) fn has_header(line: &[u8]) -> bool {
     let has_padded_level =
         || first_level(text).is_some_and(|(at, _)| at == 0 && text[1].is_ascii_uppercase());
     line[0] == b' '
-        && ((padding <= PADDING_MAX && has_padded_level())
+        && (is_request(line)
+            || (padding <= PADDING_MAX && has_padded_level())
             || (padding == 1 && (is_request(text) || parse(text).is_some())))
 }
 
@@ -86,6 +89,7 @@ pub(crate) fn is_header_of(line: &[u8], next: &[u8]) -> bool {
 }
 
 fn is_request(line: &[u8]) -> bool {
+    let line = KOA_ARROWS.iter().find_map(|arrow| line.strip_prefix(*arrow)).unwrap_or(line);
     let method = letters(line);
     is_method(method) && line[method.len()..].starts_with(b" /")
 }

@@ -161,6 +161,10 @@ impl Part {
                 return joins_if(is_drawing(line) && !(line.starts_with(b" ") && has_header(line)));
             }
             Self::Message if entry.ends_with(b"\n") && begins_banner(line) => return Relation::Begins,
+            // Koa indents the whole report of an error, and sets it off by blank lines.
+            Self::Message | Self::Trace if entry.ends_with(b"\n") && is_indented_exception(line) => {
+                return Relation::Begins;
+            }
             Self::Object => return Relation::Begins,
             _ if begins_crash(line) || begins_report(line) => return Relation::Begins,
             _ => {}
@@ -241,6 +245,10 @@ fn joins_if(continues: bool) -> Relation {
     if continues { Relation::Continues } else { Relation::Begins }
 }
 
+fn is_indented_exception(line: &[u8]) -> bool {
+    line.strip_prefix(b"  ").and_then(exception_name).is_some()
+}
+
 fn first_line(entry: &[u8]) -> &[u8] {
     let head = &entry[..entry.len().min(HEADER_BYTES_MAX)];
     &head[..memchr::memchr(b'\n', head).unwrap_or(head.len())]
@@ -260,6 +268,7 @@ fn may_have_traceback(first: &[u8]) -> bool {
 fn has_indented_body(entry: &[u8], first: &[u8]) -> bool {
     let has_further_lines = entry.trim_ascii_end().contains(&b'\n');
     has_further_lines
+        || entry.ends_with(b":\n")
         || matches!(
             colours::remove(&entry[entry.len().saturating_sub(8)..]).last(),
             Some(b'{' | b'[' | b'(' | b',')

@@ -63,8 +63,10 @@ pub(crate) fn length(text: &[u8]) -> Option<usize> {
 
 fn parsed_length(text: &[u8]) -> Option<usize> {
     let (time, length) = parse::parse(text)?;
-    // A long number without decimals is more likely an id.
-    (time.layout != DateLayout::Unix || search::has_fraction(text)).then_some(length)
+    // A long number is more likely an id, unless it has decimals, or a colon behind it as with Mosquitto.
+    let is_id =
+        time.layout == DateLayout::Unix && !search::has_fraction(text) && !text[length..].starts_with(b": ");
+    (!is_id).then_some(length)
 }
 
 fn begins_with_clock(text: &[u8]) -> bool {

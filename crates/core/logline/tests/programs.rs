@@ -46,7 +46,7 @@ fn requests_have_their_status_and_route() {
         let route = String::from_utf8_lossy(&request.route()).into_owned();
         // The recorder sends numbers only as the ids of orders, and in queries.
         let is_route = match route.as_str() {
-            "" => call.text.contains("not a request") || call.text.contains("<BADREQ>"),
+            "" => ["not a request", "<BADREQ>", r#"] "  " "#].iter().any(|text| call.text.contains(text)),
             "/orders/{id}" => call.text.contains("/orders/1"),
             _ => route.starts_with('/') && call.text.contains(&route) && !route.contains(['?', '1', ' ']),
         };

@@ -21,6 +21,8 @@ const OLD_AGE_NS: i64 = 3600 * SECOND_NS;
 
 /// Programs whose entries differ from their log calls, with the forms in which they do.
 const EXCEPTIONS: &[(&str, &[Form])] = &[
+    // Its banner has a plain sentence as its second line.
+    ("aiohttp", &[File, Docker, OldFile, OldDocker]),
     // Its development server starts with two calls of several plain sentences.
     ("django", &[File, Docker, OldFile, OldDocker]),
     // Its banner has two plain sentences.

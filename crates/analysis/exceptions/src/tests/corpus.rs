@@ -139,7 +139,10 @@ fn only_the_end_of_a_process_is_a_crash() {
         let is_crash = may_be_crash(&call.text) && call.exception().is_crash();
         // MariaDB, Redis and the JVM report a signal without an exception, and Spring Boot logs its failed start like any error.
         let is_unrecognised = matches!(&*call.program, "mariadb" | "redis" | "tomcat" | "spring-boot");
-        (is_crash != (call.truth.crash && !is_unrecognised)).then(|| format!("{:?}", call.truth))
+        // Tornado ends with a traceback when someone stops it with Ctrl+C, which is no fault.
+        let is_stopped = call.truth.exception == "KeyboardInterrupt";
+        (is_crash != (call.truth.crash && !is_unrecognised && !is_stopped))
+            .then(|| format!("{:?}", call.truth))
     });
 }
 

@@ -1,6 +1,6 @@
 //! Matches the steps of a pattern against a text.
 
-use super::pattern::{Kind, METHOD, Optional, PATH, SEVERITY, STATUS, Step};
+use super::pattern::{Kind, METHOD, Optional, PATH, SEVERITY, STATUS, Step, level_of_letter};
 use super::sink::Sink;
 use super::{extras, prefix};
 use crate::continuation::exception_name;
@@ -119,7 +119,7 @@ impl<'t, S: Sink> Matcher<'t, '_, S> {
         let first = *rest.first()?;
         let mut length = 1;
         self.found.level = match (kind, first) {
-            (Kind::Letter, _) => LogLevel::of_letter(first),
+            (Kind::Letter, _) => level_of_letter(first),
             (Kind::Mark, b'.' | b'-') => Some(LogLevel::Debug),
             (Kind::Mark, b'*') => Some(LogLevel::Info),
             (Kind::Mark, b'#') => Some(LogLevel::Warn),

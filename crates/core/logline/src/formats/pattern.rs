@@ -217,14 +217,23 @@ pub fn may_begin_with(steps: &[Step], skipped: &[u8], byte: u8) -> bool {
     steps.iter().find_map(of_step).unwrap_or(true)
 }
 
+/// The level of a letter in a header. Notices and critical messages have one only in Tornado and capnslog.
+pub fn level_of_letter(letter: u8) -> Option<LogLevel> {
+    match letter {
+        b'N' => Some(LogLevel::Info),
+        b'C' => Some(LogLevel::Critical),
+        _ => LogLevel::of_letter(letter),
+    }
+}
+
 impl Kind {
     fn may_begin_with(self, byte: u8) -> bool {
         match self {
             Self::Level => byte.is_ascii_alphabetic(),
-            Self::Letter => LogLevel::of_letter(byte).is_some(),
+            Self::Letter => level_of_letter(byte).is_some(),
             Self::Capitals => byte.is_ascii_uppercase(),
             Self::Method => METHODS.iter().any(|method| method[0] == byte),
-            Self::Number => byte.is_ascii_digit(),
+            Self::Number | Self::Status => byte.is_ascii_digit(),
             Self::Address => byte.is_ascii_hexdigit() || byte == b':',
             Self::Priority => byte == b'<',
             Self::Request | Self::Quoted => byte == b'"',

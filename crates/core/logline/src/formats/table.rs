@@ -61,6 +61,7 @@ pub const ROWS: &[Row] = &[
     row("java.util.logging", "<time> <logger:word>{ <function:word>}\n<level>: <message>"),
     row("celery", "[<time>: <level>/<process:text>] {<task:word>[<task_id:word>]: }<message>"),
     row("flask", "[<time>] <level> in <logger:word>: <message>"),
+    row("tornado", "[<letter> <number> <time> <source:place>] <message>"),
     row("gunicorn", "[<time>] [<pid:number>] [<level>] <message>"),
     row("loguru", "<time> | <level> | <source:word> - <message>"),
     row("dotnet", "<level>: <logger:word>[<event_id:number>] <message>"),
@@ -72,11 +73,14 @@ pub const ROWS: &[Row] = &[
     row("zap", "<time>\t<level>\t<source:place>\t<message>"),
     row("zap", "<time>\t<level>\t<logger:word>\t<source:place>\t<message>"),
     row("zerolog", "<time> <level> <source:place> > <message>"),
+    row("capnslog", "<time> <letter> | {<logger:word>: }<message>"),
     row("ruby", "<capitals>, [<time> #<pid:number>] <level> -- <logger:text>: {[<request_id:word>] }<message>"),
     row("monolog", "[<time>] <logger:word>.<level>: <message>"),
     row("php", "PHP <level>{ error}: <message>"),
     row("php", "PHP Parse error: <message>").at(LogLevel::Fatal),
     row("nestjs", "[Nest] <pid:number> - <text>M <level> {[<logger:text>] }<message>"),
+    // Its warnings and errors begin with their level.
+    row("consola", "ℹ <message>").at(LogLevel::Info),
     row("android", "<time> <pid:number> <thread:number> <letter> <logger:text>: <message>"),
 
     // Servers.
@@ -84,10 +88,16 @@ pub const ROWS: &[Row] = &[
         .then("{duration: <duration_ms:decimal> ms}"),
     // The details of a message, such as `STATEMENT`.
     row("postgresql", "<time> [<pid:number>{-<number>}] {{<user:word>}@{<database:word>} }<severity:capitals>:  <message>"),
+    // The same two with the prefix of Amazon RDS.
+    row("postgresql", "<time>:{<client:word>(<number>)}{[local]}:{<user:word>}@{<database:word>}:[<pid:number>]:<level>:  <message>")
+        .then("{duration: <duration_ms:decimal> ms}"),
+    row("postgresql", "<time>:{<client:word>(<number>)}{[local]}:{<user:word>}@{<database:word>}:[<pid:number>]:\
+                       <severity:capitals>:  <message>"),
     row("mysql", "<time> <thread:number> [<level>] {[<code:word>] [<subsystem:word>] }<message>"),
     row("redis", "<pid:number>:<role:capitals> <number> <word> <number> <time> <mark> <message>"),
     row("nginx", "<time> [<level>] <pid:number>#<number>: {*<number> }<message>"),
     row("apache", "[<time>] [{<module:word>}:<level>] {[pid <pid:number><text>] }{[client <client:text>] }<message>"),
+    row("lighttpd", "<time>: (<source:word>) {[<level>] }<message>"),
     row("haproxy", "[<level>] (<pid:number>) : <message>"),
 
     // Envelopes around the line of another program.
@@ -114,6 +124,7 @@ pub const ROWS: &[Row] = &[
     row("aspnet", "Request finished HTTP/<decimal> <method> <path:word> <word> <word> - <status>").then("<extras>"),
     row("morgan", "<method> <path:word> <status> <duration_ms:decimal> ms - <bytes:count>"),
     row("morgan", "{<client:address> <user:word> }<method> <path:word>{ HTTP/<decimal>} <status> <bytes:count> - <duration_ms:decimal> ms"),
+    row("tornado", "<status> <method> <path:word> (<client:word>) <duration_ms:decimal>ms"),
     row("php_server", "<client:address> [<status>]: <method> <path:word>"),
 
     // Any other logger. It precedes the rows that search a whole line, because a stated level beats a status.
