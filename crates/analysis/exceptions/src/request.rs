@@ -46,6 +46,8 @@ fn has_own_message(line: &Line<'_>, fields: Option<&Fields>, method: &str) -> bo
     }
     let message = fields.map_or_else(|| message::of_line(line), |fields| fields.first(MESSAGE).to_owned());
     let is_request = match line.format() {
+        // Its message begins with the status.
+        Format::Access("tornado") => true,
         Format::Access(_) if message.contains(" HTTP/") => true,
         _ => !method.is_empty() && message.trim_start_matches("HTTP ").starts_with(method),
     };
