@@ -17,6 +17,8 @@ use model::log_level::LogLevel;
 const DEPTH_MAX: usize = 128;
 /// The keys under which Docker and Promtail's stage `pack` wrap a whole line.
 const WRAPPERS: [&[u8]; 2] = [b"log", b"_entry"];
+/// Loguru writes its level as an object, which has the word under this key.
+const LEVEL_NAME: &[u8] = b"name";
 /// MongoDB begins each line so, and has the letter of the level in `s`.
 const MONGODB: &[u8] = br#"{"t":{"$date":"#;
 
@@ -72,7 +74,7 @@ impl<'l> Search<'l, '_> {
                 b'"' => {
                     self.expect(b'"')?;
                     let value = self.string_rest()?;
-                    let level = self.level_word(key, value);
+                    let level = self.level_word(if key == LEVEL_NAME { parent } else { key }, value);
                     if depth == 1 && level.is_some() {
                         self.facts.level = level;
                         return None;
@@ -84,6 +86,9 @@ impl<'l> Search<'l, '_> {
                     self.note(depth, parent, key, value);
                 }
                 b'{' if depth < self.depth_max => self.object(depth + 1, key)?,
+                b'{' if depth == self.depth_max && self.fields.position(key).is_some() => {
+                    self.object(depth + 1, key)?
+                }
                 b'{' | b'[' => self.skip_container()?,
                 _ => {
                     let value = self.scalar()?;

@@ -93,7 +93,8 @@ impl Drop for InProcess {
         let has_panicked = self.thread.take().is_some_and(|thread| thread.join().is_err());
         // The server survives the panics of most tasks, and only logs them.
         let log = std::fs::read_to_string(&self.log_file).unwrap_or_default();
-        let task_panic = log.lines().find(|line| line.contains("ERROR") && line.contains("panicked"));
+        let is_error = |line: &str| line.split_whitespace().nth(1) == Some("ERROR");
+        let task_panic = log.lines().find(|line| is_error(line) && line.contains("panicked"));
         if !thread::panicking() {
             assert!(!has_panicked && task_panic.is_none(), "the server has panicked: {task_panic:?}");
         }
