@@ -11,11 +11,11 @@ mod http;
 mod kafka;
 mod packets;
 mod requests;
-mod retries;
 
 use super::job::Job;
 use super::push::lines::LineReceiver;
 use super::push::memory::PushMemory;
+use super::push::retries::StoredRequests;
 use super::push::{
     Push, Receiver, TENANT_HEADER, bind_address, endpoints_at, serve_with_tls, tls, unavailable,
 };
@@ -32,7 +32,6 @@ use axum::response::Response;
 use base::{Error, Result};
 use group::{AgentGroup, GROUP_HEADER, RESOLVE_INTERVAL};
 use model::Signal;
-use retries::StoredRequests;
 use std::collections::BTreeSet;
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -207,11 +206,7 @@ impl Receiver for OtlpReceiver {
         if self.config.discarded_signals.iter().any(|name| name == signal.name()) {
             return Ok(PushOutcome::default());
         }
-        let Some(hash) = StoredRequests::hash(&push) else { return self.accept(push).await };
-        if self.stored_requests.has(hash, &push) {
-            return Ok(PushOutcome::default());
-        }
-        self.accept(push).await.inspect(|_| self.stored_requests.add(hash))
+        self.stored_requests.store_once(push, |push| self.accept(push)).await
     }
 }
 
@@ -222,7 +217,7 @@ impl OtlpReceiver {
         // OTLP logs with a route stay in OTLP, which the steps need. All other logs are converted to lines here.
         let is_otlp = matches!(push.format, MessageFormat::OtlpProto | MessageFormat::OtlpJson);
         if becomes_entries(signal) && !(is_otlp && self.graph_input.has_route()) {
-            return self.lines.receive(push).await;
+            return self.lines.accept(push).await;
         }
         let is_from_group = push.headers.contains_key(GROUP_HEADER);
         let peer = push.peer;

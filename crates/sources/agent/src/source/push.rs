@@ -3,6 +3,7 @@
 
 pub mod lines;
 pub mod memory;
+pub mod retries;
 pub mod tls;
 
 use super::job::Job;

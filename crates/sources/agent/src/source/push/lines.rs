@@ -1,6 +1,7 @@
 //! Lines that other agents and programs push: in the formats of Loki, as OTLP, and as plain text.
 
 use super::memory::PushMemory;
+use super::retries::StoredRequests;
 use super::{Push, Receiver, endpoints, response, run_to_end, serve, unavailable};
 use crate::entry::Entry;
 use crate::source::job::Job;
@@ -39,6 +40,7 @@ pub struct LineReceiver {
     keeps_times: bool,
     name: String,
     rules: AttributeRules,
+    stored_requests: StoredRequests,
     job: Arc<Job>,
 }
 
@@ -147,6 +149,36 @@ impl Receiver for LineReceiver {
     }
 
     async fn receive(&self, push: Push) -> Result<PushOutcome, PushError> {
+        // Timestamps that the agent replaces may be too coarse to tell a retry from new lines.
+        if !self.keeps_times {
+            return self.accept(push).await;
+        }
+        self.stored_requests.store_once(push, |push| self.accept(push)).await
+    }
+}
+
+impl LineReceiver {
+    /// A receiver that passes lines to `job` as they are.
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Bug`] only.
+    pub fn new(name: &str, job: Arc<Job>) -> base::Result<Self> {
+        Ok(Self {
+            labels: Arc::new(MessageLabels::new(&[])?),
+            own_labels: TextMap::default(),
+            keeps_times: true,
+            name: name.to_owned(),
+            rules: AttributeRules::new(&OtlpConfig::default())?,
+            stored_requests: StoredRequests::default(),
+            job,
+        })
+    }
+
+    /// Stores a push that is no retry.
+    ///
+    /// # Errors
+    /// The errors of [`Receiver::receive`].
+    pub async fn accept(&self, push: Push) -> Result<PushOutcome, PushError> {
         let tenant = push.tenant()?;
         let now_ns = self.job.clock.now_ns();
         let Push { format, message, mut memory, .. } = push;
@@ -179,23 +211,6 @@ impl Receiver for LineReceiver {
         memory.hold(entry_bytes)?;
         let error = invalid.first_error.map(PushError::from);
         Ok(PushOutcome { rejected: invalid.count, error, ..self.deliver(entries).await? })
-    }
-}
-
-impl LineReceiver {
-    /// A receiver that passes lines to `job` as they are.
-    ///
-    /// # Errors
-    /// [`base::ErrorKind::Bug`] only.
-    pub fn new(name: &str, job: Arc<Job>) -> base::Result<Self> {
-        Ok(Self {
-            labels: Arc::new(MessageLabels::new(&[])?),
-            own_labels: TextMap::default(),
-            keeps_times: true,
-            name: name.to_owned(),
-            rules: AttributeRules::new(&OtlpConfig::default())?,
-            job,
-        })
     }
 
     fn entries(&self, push: &wire::Push<'_>, tenant: Option<&Tenant>, now_ns: i64) -> Vec<Entry> {
@@ -271,6 +286,31 @@ mod tests {
             }
         }
         texts
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn a_retry_in_the_protocol_of_loki_adds_nothing_if_its_times_are_kept() {
+        let timed = json!({"ts": "2026-01-01T00:00:00Z", "line": "row skipped"});
+        let untimed = json!({"line": "row skipped"});
+        for (entry, keeps_times, expected) in [(&timed, true, 3), (&untimed, true, 6), (&timed, false, 6)] {
+            let dir = tempfile::tempdir().unwrap();
+            let context = JobContext::for_test(dir.path());
+            let job = Arc::new(Job::new("test", Pipeline::default(), Importance::Normal, &context));
+            let receiver = LineReceiver { keeps_times, ..LineReceiver::new("test", job).unwrap() };
+            let body = json!({"streams": [{"labels": r#"{app="a"}"#, "entries": [entry, entry, entry]}]});
+            for _ in 0..2 {
+                let push = Push {
+                    protocol: Protocol::LegacyLoki,
+                    format: MessageFormat::LegacyJson,
+                    message: body.to_string().into(),
+                    headers: HeaderMap::new(),
+                    peer: None,
+                    memory: receiver.memory().reservation(),
+                };
+                receiver.receive(push).await.unwrap();
+            }
+            assert_eq!(stored(&context.outbox).len(), expected, "{entry}, keeps times: {keeps_times}");
+        }
     }
 
     #[tokio::test(flavor = "multi_thread")]
