@@ -2,20 +2,8 @@
 
 use crate::protobuf::{put_bytes, put_message, put_varint};
 use model::log_fields::LEVEL_LABELS;
+use model::log_level::LogLevel;
 use model::{LabelsRef, RowRef, varint};
-
-/// Prefixes of level names, each with its OTLP severity number. `warn` also matches `warning`.
-const SEVERITIES: [(&str, u64); 9] = [
-    ("trace", 1),
-    ("debug", 5),
-    ("info", 9),
-    ("notice", 10),
-    ("warn", 13),
-    ("err", 17),
-    ("crit", 21),
-    ("fatal", 21),
-    ("emerg", 21),
-];
 
 /// Schema URL that marks a resource's attributes as the labels of a stream. Other servers ignore it and apply their own rules.
 pub const LABELS: &str = "trefoil:labels";
@@ -37,13 +25,25 @@ pub fn logs(streams: &[(LabelsRef<'_>, Vec<RowRef<'_>>)]) -> Vec<u8> {
     out
 }
 
+/// OTLP's number for the word `level`, or 0 if that is unknown.
+fn severity_number(level: &str) -> u64 {
+    match LogLevel::of_value(level.as_bytes()) {
+        None => 0,
+        Some(LogLevel::Trace) => 1,
+        Some(LogLevel::Debug) => 5,
+        Some(LogLevel::Info) if level.eq_ignore_ascii_case("notice") => 10,
+        Some(LogLevel::Info) => 9,
+        Some(LogLevel::Warn) => 13,
+        Some(LogLevel::Error) => 17,
+        Some(LogLevel::Critical | LogLevel::Fatal) => 21,
+    }
+}
+
 fn put_record(out: &mut Vec<u8>, labels: LabelsRef<'_>, line: &RowRef<'_>) {
     put_fixed64(out, 1, line.ts_ns as u64);
     let level = LEVEL_LABELS.iter().find_map(|name| line.metadata.get(name).or_else(|| labels.get(name)));
     if let Some(level) = level {
-        let name = level.to_ascii_lowercase();
-        let severity = SEVERITIES.iter().find(|(start, _)| name.starts_with(start));
-        put_varint(out, 2, severity.map_or(0, |(_, number)| *number));
+        put_varint(out, 2, severity_number(level));
         put_bytes(out, 3, level.as_bytes());
     }
     // Protobuf strings must be valid UTF-8.
@@ -85,6 +85,12 @@ mod tests {
             builder.set(name, value);
         });
         builder.build()
+    }
+
+    #[test]
+    fn the_level_words_of_all_loggers_have_a_severity() {
+        let words = ["DBG", "Information", "notice", "WRN", "SEVERE", "fail", "panic", "gold"];
+        assert_eq!(words.map(severity_number), [5, 9, 10, 13, 17, 17, 21, 0]);
     }
 
     #[test]

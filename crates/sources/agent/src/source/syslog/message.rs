@@ -5,14 +5,12 @@
 
 use crate::stage::label_name;
 use logfile::time::parse as parse_time;
+use model::log_level::{Ambiguity, LogLevel};
 use otel_operators::syslog::{Element, Priority, split_structured_data};
 
 /// Names of severities.
 const SEVERITIES: [&str; 8] =
     ["emergency", "alert", "critical", "error", "warning", "notice", "informational", "debug"];
-/// Log levels as application loggers write them after the time. No host or program is named like this.
-const LEVELS: [&str; 9] =
-    ["TRACE", "DEBUG", "INFO", "NOTICE", "WARN", "WARNING", "ERROR", "CRITICAL", "FATAL"];
 /// The only facility whose label differs from the name that the Collector gives it.
 const SOLARIS_CRON: u8 = 15;
 
@@ -173,11 +171,16 @@ fn begins_header(time: &str, behind: &str) -> bool {
     let mut words = behind.split(' ');
     let first = words.next().unwrap_or_default();
     let second = words.next().unwrap_or_default();
-    let is_level = |word: &str| LEVELS.contains(&word.split(':').next().unwrap_or_default());
     let is_name = first.starts_with(|c: char| c.is_alphanumeric() || matches!(c, ':' | '/' | '(' | '_'));
     let has_tag = [first, second].iter().any(|word| word.ends_with(':') && !is_level(word));
     // Loggers write a comma before the milliseconds, and syslog daemons do not.
     is_name && !is_level(first) && (has_tag || !time.contains(','))
+}
+
+/// Whether `word` begins with a level in capitals, as loggers write it after the time. No host or program is named like this.
+fn is_level(word: &str) -> bool {
+    let name = word.split(':').next().unwrap_or_default().as_bytes();
+    name.iter().all(u8::is_ascii_uppercase) && LogLevel::of_word(name, Ambiguity::Low).is_some()
 }
 
 /// Whether `word` looks like a program name that was truncated to the full length of a tag. Hexadecimal ids
@@ -345,5 +348,13 @@ mod tests {
         ] {
             assert_eq!(parse_data(odd), (odd.to_owned(), 0));
         }
+    }
+
+    #[test]
+    fn a_level_of_any_logger_is_no_host() {
+        let time = "2026-01-01T00:00:00Z";
+        assert!(!begins_header(time, "SEVERE: out of memory"));
+        assert!(!begins_header(time, "WRN disk is slow"));
+        assert!(begins_header(time, "info sshd: accepted"), "a host may have such a name in lower case");
     }
 }
