@@ -20,6 +20,8 @@ use std::cell::OnceCell;
 
 /// Fields of JSON are flattened to this depth.
 const JSON_DEPTH_MAX: usize = 16;
+/// An object with a longer name has no fields. Each of them repeats the name, so together they could be far larger than the line.
+const OBJECT_NAME_BYTES_MAX: usize = 256;
 const MESSAGE: &str = "message";
 const ROUTE: &str = "route";
 const DURATION_S: &str = "duration_s";
@@ -326,9 +328,11 @@ fn visit_members<'l>(
     for (key, value) in members(object) {
         name.truncate(parent_length);
         append_key(name, &String::from_utf8_lossy(&Value::Quoted(key).text()));
+        let may_nest = depth < JSON_DEPTH_MAX && name.len() <= OBJECT_NAME_BYTES_MAX;
+        let value = value.trim_ascii_end();
         match value {
             [b'"', text @ .., b'"'] | [b'"', text @ ..] => visit(name, Value::Quoted(text)),
-            [b'{', ..] if depth < JSON_DEPTH_MAX => visit_members(value, name, depth + 1, visit),
+            [b'{', ..] if may_nest => visit_members(value, name, depth + 1, visit),
             [] | [b'{' | b'[', ..] | b"null" => {}
             _ => visit(name, Value::Plain(value)),
         }

@@ -10,6 +10,8 @@ const ADDRESS_KEYS: [&[u8]; 3] = [b"upstream", b"upstream_addr", b"ua"];
 const SECONDS: &str = "duration_s";
 const MILLISECONDS: &str = "duration_ms";
 const ADDRESS: &str = "address";
+/// The length of `ms)`.
+const UNIT_BYTES_MAX: usize = 3;
 
 #[derive(Default)]
 pub struct Extras<'t> {
@@ -34,7 +36,9 @@ pub fn find(text: &[u8]) -> Extras<'_> {
         let (key, value) = take_field(&mut rest);
         let value = value.strip_prefix(b"(").unwrap_or(value);
         let (number, suffix) = value.split_at(decimal_length(value));
-        let next_word = rest.split(|byte| *byte == b' ').next().unwrap_or_default();
+        // Fields need no space between them, so the search for one must not read the whole rest each time.
+        let ahead = &rest[..rest.len().min(UNIT_BYTES_MAX + 1)];
+        let next_word = ahead.split(|byte| *byte == b' ').next().unwrap_or_default();
         match unit_field(if suffix.is_empty() { next_word } else { suffix }) {
             _ if ADDRESS_KEYS.contains(&key) => {
                 let first = value.split(|byte| *byte == b',').next();

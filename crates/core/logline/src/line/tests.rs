@@ -120,3 +120,41 @@ fn trace_ids_are_found_in_any_format() {
         assert_eq!(Line::parse(line.as_bytes()).trace_id(), expected.map(str::as_bytes), "{line}");
     }
 }
+
+#[test]
+fn white_space_behind_a_value_of_json_is_no_part_of_it() {
+    let line = "{ \"msg\": \"paid\" , \"user\": null , \"path\": \"/\", \"code\": 500\n}";
+    assert_eq!(fields(line, &["msg", "user", "status"]), "msg=paid status=500");
+}
+
+#[test]
+fn the_names_of_fields_do_not_multiply_a_long_key() {
+    let line = format!(r#"{{"{}":{{{}"a":1}},"b":1}}"#, "k".repeat(4000), r#""a":1,"#.repeat(1000));
+    let mut name_bytes = 0;
+    Line::parse(line.as_bytes()).fields(|_| true, |name, _| name_bytes += name.len());
+    assert!((1..line.len()).contains(&name_bytes), "{name_bytes}");
+}
+
+#[test]
+fn a_long_line_takes_no_longer_than_its_parts() {
+    const PARTS: usize = 32;
+    let time = |line: &str, repeats: usize| {
+        let started = std::time::Instant::now();
+        for _ in 0..repeats {
+            let line = Line::parse(line.as_bytes());
+            std::hint::black_box((line.level(), line.request(LabelsRef::EMPTY)));
+        }
+        started.elapsed()
+    };
+    let forms: [fn(usize) -> String; 3] = [
+        |count| format!("GET /cart 200 {}", "a\tb\tc\td\t".repeat(count)),
+        |count| format!(r#""GET /cart HTTP/1.1" 200 5 {}"#, r#""ab""cd""#.repeat(count)),
+        |count| format!(r#"{{"{}":{{{}"a":1}}}}"#, "k".repeat(count), r#""a":"/","#.repeat(count)),
+    ];
+    for form in forms {
+        let part = form(900);
+        let whole = form(PARTS * 900);
+        // Another process can spoil one try, whereas quadratic time spoils all.
+        assert!((0..5).any(|_| time(&whole, 1) < 4 * time(&part, PARTS)), "{}", form(1));
+    }
+}

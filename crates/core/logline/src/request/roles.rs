@@ -8,6 +8,8 @@ use model::log_level::LogLevel;
 
 /// No name with a role has a longer essence.
 const ESSENCE_BYTES_MAX: usize = 32;
+/// A longer name has no role. Without a limit, the long name of an object would be read again for each of its members.
+const NAME_BYTES_MAX: usize = 256;
 const DURATION_WORDS: [&str; 8] =
     ["duration", "latency", "elapsedtime", "elapsed", "took", "timetaken", "processingtime", "time"];
 
@@ -66,6 +68,9 @@ struct Essence {
 impl Essence {
     /// Adds the words of `name`. Returns `None` if they are too long.
     fn add(&mut self, name: &[u8]) -> Option<()> {
+        if name.len() > NAME_BYTES_MAX {
+            return None;
+        }
         let is_same_word = |one: &u8, next: &u8| {
             one.is_ascii_alphanumeric()
                 && next.is_ascii_alphanumeric()
