@@ -166,10 +166,14 @@ fn without_pairs<'m>(message: &'m str, line: &Line<'_>) -> &'m str {
             ends.push(format!("={quote}{}{quote}", String::from_utf8_lossy(value.source())));
         },
     );
-    ends.iter().rev().fold(message, |rest, end| {
-        let sentence = rest.strip_suffix(end).and_then(|with_key| with_key.rsplit_once(' '));
-        sentence.map_or(rest, |(sentence, _)| sentence.trim_end())
-    })
+    let mut rest = message;
+    for end in ends.iter().rev() {
+        let Some(with_key) = rest.strip_suffix(end.as_str()) else { continue };
+        // Without a space, each further pair would search the whole text in vain.
+        let Some((sentence, _)) = with_key.rsplit_once(' ') else { break };
+        rest = sentence.trim_end();
+    }
+    rest
 }
 
 /// Whether the structured metadata `name` holds the type, the text, the stack trace or the fingerprint of an error.

@@ -282,6 +282,7 @@ fn a_long_line_takes_no_longer_than_its_parts() {
     };
     for unit in [
         "a=1&",
+        "\ta=1",
         "Error\t",
         "Error ",
         "a: ",
