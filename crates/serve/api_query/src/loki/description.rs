@@ -11,6 +11,8 @@ use query::shared::join::trace_id;
 use serde::Serialize;
 use wire::response::result::Describe;
 
+/// A description repeats its line as a message and as fields with their names, so a response grows by about this factor.
+pub(crate) const GROWTH_FACTOR: u64 = 4;
 const FIELDS_MAX: usize = 200;
 /// A row has no room for more, and the text of the line has the rest.
 const MESSAGE_BYTES_MAX: usize = 8 << 10;

@@ -184,7 +184,8 @@ pub(crate) async fn response(
         columns: outcome.columns,
         stats,
     };
-    let answer_bytes = outcome.memory.bytes();
+    let growth = if metadata.describe.is_some() { super::description::GROWTH_FACTOR } else { 1 };
+    let answer_bytes = growth * outcome.memory.bytes();
     let infos = request.notes.infos();
     let encode = move || {
         let mut body = wire::response::result::query(&outcome.answer, &metadata);
