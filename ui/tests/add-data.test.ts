@@ -180,7 +180,7 @@ test('the commands for log files have the path prefix, the tenant and the token 
   await expect.poll(() => run(`${load} 2>&1`), { interval: 500 }).toContain('1 line')
   await logs.getByText('2 h ago').waitFor()
   run(await commandOf(page, 'Send one line to try'))
-  await logs.getByText('Services: hello').waitFor()
+  await logs.getByText('Services: app, hello').waitFor()
   writeFileSync(join(shell.cwd, 'app.log'), 'the shop is open\n')
   startAgent(await commandOf(page, 'Follow a file'), shell)
   await logs.getByText('Hosts:').waitFor()

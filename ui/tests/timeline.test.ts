@@ -37,11 +37,9 @@ test('a pasted order number or mail address gives one timeline of all services',
     await page.keyboard.press('Enter')
     await expect.poll(() => new URL(page.url()).searchParams.get('q')).toBe(text)
     // The rows of the search before stay until those of this one are there.
-    await rows
-      .filter({ hasText: `order ${order} is placed` })
-      .first()
-      .waitFor()
-    return (await rows.allInnerTexts()).map((row) => row.replace(/\s+/g, ' '))
+    const texts = async () => (await rows.allInnerTexts()).map((row) => row.replace(/\s+/g, ' '))
+    await expect.poll(texts).toContainEqual(expect.stringContaining(`order ${order} is placed`))
+    return texts()
   }
   await page.getByRole('row', { name: /warehouse/ }).waitFor()
 

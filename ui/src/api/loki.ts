@@ -3,6 +3,7 @@
 import { msOfNs, type TimeRange } from '../state/time'
 import { getJson, type RequestOptions } from './client'
 import { frameOf, numberOf, type Frame, type Labels, type MatrixEntry } from './series'
+import { shownText } from './shownText'
 
 const API = 'loki/api/v1/'
 
@@ -80,17 +81,6 @@ const rangeParams = ({ startMs, endMs }: TimeRange) => ({ start: nanoseconds(sta
 function costOf(stats: Stats | undefined): Cost {
   const { totalBytesProcessed = 0, totalLinesProcessed = 0, execTime = 0 } = stats?.summary ?? {}
   return { bytes: totalBytesProcessed, lines: totalLinesProcessed, seconds: execTime }
-}
-
-const SHOWN_CHARS_MAX = 2000
-// eslint-disable-next-line no-control-regex -- colours of terminals begin with this character
-const TERMINAL_CODES = /\x1b\[[0-9;]*[A-Za-z]/g
-
-/** Long lines would block the browser; their rest is in the detail. */
-export function shownText(text: string): string {
-  const short = text.length > SHOWN_CHARS_MAX ? text.slice(0, SHOWN_CHARS_MAX) + '…' : text
-  const plain = short.includes('\x1b') ? short.replace(TERMINAL_CODES, '') : short
-  return plain.includes('\t') ? plain.replaceAll('\t', '    ') : plain
 }
 
 function linesOf(streams: StreamEntry[]): Line[] {

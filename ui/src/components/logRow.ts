@@ -3,7 +3,8 @@
 import { exceptionOfLine, exceptionText } from '../api/exceptions'
 import { isJson } from '../api/jsonText'
 import { textFields } from '../api/lineFields'
-import { shownText, type Line } from '../api/loki'
+import type { Line } from '../api/loki'
+import { shownText } from '../api/shownText'
 
 /** How a list shows its lines: by message and fields, as they were written, or only by their columns. */
 export type LineMode = 'message' | 'raw' | 'none'

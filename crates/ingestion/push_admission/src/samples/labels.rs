@@ -8,6 +8,9 @@ use std::borrow::Cow;
 use std::fmt;
 use wire::series::{Label, METRIC_NAME, SimpleSeries, shorten_value};
 
+/// A name with its value, which is a copy if it has been shortened.
+type ShortLabel<'a> = (&'a [u8], Cow<'a, [u8]>);
+
 /// An error quotes at most this many bytes from the labels.
 const SHOWN_BYTES_MAX: usize = 1024;
 
@@ -48,7 +51,7 @@ impl<'l, 'a> SeriesLabels<'l, 'a> {
     }
 
     /// The labels with their long values shortened; `None` if they have none, or if `limits` reject long values.
-    pub(super) fn shorten(&self, limits: &Limits) -> Option<Vec<(&'a [u8], Cow<'a, [u8]>)>> {
+    pub(super) fn shorten(&self, limits: &Limits) -> Option<Vec<ShortLabel<'a>>> {
         let bytes_max = limits.label_value_bytes_max();
         let has_long_value = self.0.iter().any(|(_, value)| value.len() > bytes_max);
         if !has_long_value || !limits.accepts_long_values() {

@@ -1,7 +1,7 @@
 //! Files of the web application. Written by `npm run build` in `ui/`.
 
 /// Part of the files' paths that changes with their content.
-pub const VERSION: &str = "v-fe3677f8503d";
+pub const VERSION: &str = "v-70e4311765ea";
 
 /// Name and content of each file.
 #[rustfmt::skip]
