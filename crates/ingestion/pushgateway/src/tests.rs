@@ -297,6 +297,7 @@ async fn a_burst_shares_writes() {
 async fn limits_reject_only_growth() {
     let limits = Limits {
         pushgateway_max_groups_count: 1,
+        max_label_value_length: 2048,
         ingestion_rate: 1.0,
         ingestion_burst_size: 100,
         ..Limits::default()

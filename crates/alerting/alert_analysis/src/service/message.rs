@@ -7,10 +7,9 @@
 
 use base::Result;
 use base::unit::SECOND_NS;
-use exceptions::{ErrorAttributes, Exception, PLACEHOLDER, pattern_of};
-use logline::{Format, Line};
+use exceptions::{ErrorAttributes, Exception, FailedRequest, PLACEHOLDER, pattern_of};
 use model::labels::GoQuoted;
-use model::{BoxFuture, Labels, LabelsRef, ResultStream, TimeRange};
+use model::{BoxFuture, Labels, ResultStream, TimeRange};
 use query::logql::patterns;
 use rules::engines::{Engines, Scope};
 use rules::expression::{Expression, Syntax};
@@ -97,8 +96,7 @@ fn most_frequent_error(streams: &[ResultStream]) -> Option<(String, String)> {
         }
     }
     // The lines of an access log repeat that requests have failed, and could outnumber those that say why.
-    let is_message =
-        |line: &ErrorLine<'_>| !line.error.kind.is_empty() || status_of_failed_request(&line.text).is_none();
+    let is_message = |line: &ErrorLine<'_>| line.error.request.is_none();
     if lines.iter().any(is_message) {
         lines.retain(is_message);
     }
@@ -107,19 +105,11 @@ fn most_frequent_error(streams: &[ResultStream]) -> Option<(String, String)> {
     // plain message.
     let clusters = [largest_by_pattern(&plain), largest_by_fingerprint(&exceptions)];
     let cluster = clusters.into_iter().flatten().max_by_key(|cluster| cluster.count)?;
-    if let Some(status) = status_of_failed_request(&cluster.example.text) {
+    // The constant text of an access log is in the lines of healthy requests too.
+    if let Some(FailedRequest { status, .. }) = cluster.example.error.request {
         return Some((format!("status {status}"), format!("| parse | status=\"{status}\"")));
     }
     Some((cluster.example.error.title(), cluster.filter()?))
-}
-
-/// The status, if `text` describes a failed request and has no message of its own. The constant text of such
-/// a line is in the lines of healthy requests too.
-fn status_of_failed_request(text: &str) -> Option<u16> {
-    let line = Line::parse(text.trim().as_bytes());
-    let lacks_message = matches!(line.format(), Format::Access(_)) || *line.message() == *line.text();
-    let status = line.request(LabelsRef::EMPTY)?.status?;
-    (lacks_message && status >= 500).then_some(status)
 }
 
 fn largest_by_fingerprint<'a>(lines: &[&'a ErrorLine<'a>]) -> Option<Cluster<'a>> {

@@ -45,7 +45,7 @@ fn failed_requests_without_a_message_are_found_by_their_status() {
         assert_eq!(alone, ["status 503", r#"| parse | status="503""#]);
         assert_eq!(found(&[], &[line, line])[0], "something rare");
     }
-    let line = r#"{"msg":"pool exhausted","method":"GET","path":"/cart","status":503}"#;
+    let line = r#"{"level":"error","msg":"pool exhausted","method":"GET","path":"/cart","status":503}"#;
     assert_eq!(found(&[], &[line, line])[1], r#"|= "pool exhausted""#);
 }
 
