@@ -95,7 +95,10 @@ fn compare_logs(shop: &Shop, source: &str, mut entries: Vec<Entry>, differences:
             continue;
         };
         let is_error = ["error", "critical", "fatal"].contains(&entry.level.as_str());
-        match call.level.as_deref() {
+        // An access log does not write the level of its calls, and has that of their status.
+        let is_failed_request = entry.text.contains(r#" HTTP/1.1" 5"#);
+        let level = if is_failed_request { Some("error") } else { call.level.as_deref() };
+        match level {
             Some("error") if !is_error => lost_errors.push(entry),
             Some(level) if level != "error" && is_error => false_errors.push(entry),
             _ => {}
