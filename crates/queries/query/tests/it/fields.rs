@@ -199,6 +199,16 @@ fn only_needed_fields_are_read() {
 }
 
 #[test]
+fn a_query_may_need_every_field_of_its_lines() {
+    let lines = Vec::from_iter((0..400).map(|n| format!("a={n} b={}", n * 7)));
+    for parser in ["json | logfmt | drop __error__, __error_details__", "parse"] {
+        let query = format!(r#"sum by (a, b) (count_over_time({{app="x"}} | {parser} [1s]))"#);
+        let (reduced, complete) = bytes_read(&lines, &query);
+        assert!(reduced >= complete, "{reduced} and {complete} bytes for {parser}");
+    }
+}
+
+#[test]
 fn parse_reads_whole_lines_only_for_text_formats_and_computed_fields() {
     let query = r#"sum by (status) (count_over_time({app="x"} | parse | status >= 300 [1s]))"#;
     for (form, is_shortened) in [

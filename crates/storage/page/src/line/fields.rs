@@ -48,6 +48,9 @@ const ROWS_PER_REPETITION: usize = 4;
 /// evaluates each template twice.
 const ROWS_PER_NUMBER_TEMPLATE: usize = 4;
 
+/// A line that keeps all its fields grows by at most this many bytes, which tell the parsers its format.
+const ADDED_BYTES_MAX: usize = 3;
+
 /// The deduplicated lines of a projection. Each line has at least the projected fields.
 #[derive(Clone, Debug)]
 pub struct ProjectedLines {
@@ -289,7 +292,8 @@ impl<'p> Projector<'p, '_> {
         });
         let columns = self.reader.read_columns(table, &slots, self.template_ids, rows)?;
         let template_ids = select(Cow::Borrowed(self.template_ids), rows);
-        let text_bytes_max = assembler.text_bytes_max(table, &template_ids, &columns)?;
+        let possible_bytes = table.text_bytes as usize + ADDED_BYTES_MAX * template_ids.len();
+        let text_bytes_max = assembler.text_bytes_max(possible_bytes, &template_ids, &columns)?;
         let mut texts = AssembledTexts::default();
         assembler.assemble(&template_ids, &columns, text_bytes_max, &mut texts)?;
         Ok(texts.into_bytes_and_ends())

@@ -187,7 +187,7 @@ impl<'a> Reader<'a> {
             return if is_complete { Ok(()) } else { Err(corrupt("length of texts")) };
         }
         let template_ids = select(Cow::Borrowed(template_ids.as_slice()), rows);
-        let bytes_max = assembler.text_bytes_max(table, &template_ids, &columns)?;
+        let bytes_max = assembler.text_bytes_max(table.text_bytes as usize, &template_ids, &columns)?;
         assembler.assemble(&template_ids, &columns, bytes_max, out)
     }
 

@@ -7,8 +7,8 @@ use super::flat_template::{Cursor, FlatTemplate, Next, Segment};
 use super::{json, logfmt};
 use model::FieldProjection;
 
-/// Takes the place of a first pair that is left out, so that the line stays logfmt. No pair is shorter, and no line may grow.
-const EMPTY_PAIR: &[u8] = b"_=";
+/// A pair without a value, which keeps a shortened line logfmt whatever follows.
+const EMPTY_PAIR: &[u8] = b"_= ";
 
 /// Segments of `template` with the projected `fields`. `None` if its lines are needed whole, as they are if they may lack a projected
 /// field that is among `computed`.
@@ -37,13 +37,7 @@ pub fn project(
         return json::project(template, fields);
     }
     let pairs = logfmt::project(template, fields)?;
-    Some(match pairs.first() {
-        Some(Segment::Between(start, _)) if *start == template.cursor().position => pairs,
-        Some(_) => {
-            [Segment::Replacement(EMPTY_PAIR), Segment::Replacement(b" ")].into_iter().chain(pairs).collect()
-        }
-        None => vec![Segment::Replacement(EMPTY_PAIR)],
-    })
+    Some([Segment::Replacement(EMPTY_PAIR)].into_iter().chain(pairs).collect())
 }
 
 fn begins_object(mut cursor: Cursor<'_>) -> bool {

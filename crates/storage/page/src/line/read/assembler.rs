@@ -229,13 +229,13 @@ impl Assembler {
         Ok(())
     }
 
-    /// Upper bound for the bytes of texts with these templates and values, which belong to `table`.
+    /// Upper bound for the bytes of texts with these templates and values.
     ///
     /// # Errors
-    /// [`base::ErrorKind::Corrupt`] if it exceeds the bytes of all texts of the table.
+    /// [`base::ErrorKind::Corrupt`] if it exceeds `possible_bytes`, which follows from the bytes of all texts of their table.
     pub fn text_bytes_max(
         &self,
-        table: &Table,
+        possible_bytes: usize,
         template_ids: &[u32],
         columns: &[ColumnValues<'_>],
     ) -> Result<usize> {
@@ -245,7 +245,7 @@ impl Assembler {
             |values: &ColumnValues<'_>| values.spans.iter().map(|span| span.len as usize).sum::<usize>();
         let bytes =
             template_ids.iter().map(literals).sum::<usize>() + columns.iter().map(values).sum::<usize>();
-        if bytes > table.text_bytes as usize {
+        if bytes > possible_bytes {
             return Err(corrupt("columns"));
         }
         Ok(bytes)

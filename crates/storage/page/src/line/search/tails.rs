@@ -42,7 +42,7 @@ impl Reader<'_> {
         let columns = self.read_columns(table, &slots, &template_ids, Some(rows))?;
         let assembler = Assembler::of_tails(table, literals, |template| first_parts[template]);
         let template_ids = select(Cow::Borrowed(template_ids.as_slice()), Some(rows));
-        let bytes_max = assembler.text_bytes_max(table, &template_ids, &columns)?;
+        let bytes_max = assembler.text_bytes_max(table.text_bytes as usize, &template_ids, &columns)?;
         let mut texts = AssembledTexts::default();
         assembler.assemble(&template_ids, &columns, bytes_max, &mut texts)?;
         Ok(Some(texts.into_bytes_and_ends()))
