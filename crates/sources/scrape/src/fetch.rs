@@ -34,12 +34,11 @@ pub struct FetchError {
     pub is_too_large: bool,
     /// Whether the connection has failed, so that another host may succeed.
     pub is_unreachable: bool,
-    pub is_timeout: bool,
 }
 
 impl FetchError {
     pub fn new(text: impl Into<String>) -> Self {
-        Self { text: text.into(), is_too_large: false, is_unreachable: false, is_timeout: false }
+        Self { text: text.into(), is_too_large: false, is_unreachable: false }
     }
 
     fn unreachable(endpoint: &Endpoint, reason: &str) -> Self {
@@ -79,7 +78,7 @@ pub async fn fetch(
             && matches!(timeout_at(deadline, connect(settings, endpoint)).await, Ok(Some(_)));
         sleep_until(deadline).await;
         let error = FetchError::unreachable(endpoint, "context deadline exceeded");
-        FetchError { is_unreachable: !is_connected, is_timeout: true, ..error }
+        FetchError { is_unreachable: !is_connected, ..error }
     };
     tokio::select! {
         biased;

@@ -35,7 +35,8 @@ const LATE_NS_MAX: i64 = 10 * MS_NS;
 /// Time by which the clock of a witness may be behind that of the owner.
 const SKEW_NS_MAX: i64 = SECOND_NS;
 
-/// A timeout that is noticed this late means that this process was stalled, and says nothing about the target.
+/// A request that ends this long after its timeout means that this process was stalled. Nothing then shows whether the target has
+/// answered in time.
 const STALL_MIN: Duration = Duration::from_secs(1);
 
 /// Answers up to this size are decoded at once, larger ones on the compute threads.
@@ -277,8 +278,7 @@ async fn request(shared: &ScrapeContext, settings: &TargetSettings) -> Option<Re
         Some(error) => Err(FetchError::new(error)),
         None => fetch::fetch(settings, shared.prober.get(), shared.share.get().is_some()).await,
     };
-    let has_stalled = answer.as_ref().is_err_and(|error| error.is_timeout)
-        && start.elapsed() > settings.endpoint.timeout.duration() + STALL_MIN;
+    let has_stalled = start.elapsed() > settings.endpoint.timeout.duration() + STALL_MIN;
     (!has_stalled).then_some(answer)
 }
 
