@@ -299,6 +299,25 @@ async fn rules_wait_for_senders_after_pushes_could_not_be_stored() {
 }
 
 #[tokio::test]
+async fn rules_wait_for_a_sender_that_began_between_two_close_outages() {
+    let (node, environment) = Node::new();
+    let group = &mut evaluator(&environment, "g", "{record: r, expr: up + 1}, {alert: Down, expr: r == 1}");
+    let time_ns = |second: i64| (START + second) * S;
+    let alert_count = |group: &GroupEvaluator| group.group.status().rules[1].alerts.len();
+    node.run(&mut [group], 0, 15, None).await;
+    group.note_gap(time_ns(15)..time_ns(600));
+    node.run(&mut [group], 600, 660, Some(0.0)).await;
+    assert_eq!(alert_count(group), 1);
+    group.note_gap(time_ns(660)..time_ns(2400));
+    node.run(&mut [group], 2400, 2415, None).await;
+    assert_eq!(group.group.status().rules[0].frozen_since_ns, Some(time_ns(2400)));
+    assert_eq!(alert_count(group), 1);
+    node.run(&mut [group], 2430, 2445, Some(0.0)).await;
+    assert_eq!(group.group.status().rules[0].frozen_since_ns, None);
+    assert_eq!(alert_count(group), 1);
+}
+
+#[tokio::test]
 async fn results_that_are_too_large_delay_no_alert_about_a_dead_sender() {
     let (node, environment) = Node::new();
     let group = &mut evaluator(&environment, "g", "{alert: Absent, expr: 'absent_over_time(up[40s])'}");

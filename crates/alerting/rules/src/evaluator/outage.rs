@@ -25,6 +25,8 @@ pub(super) struct Outage {
     /// The outage began between `earliest_ns` and `since_ns`.
     earliest_ns: i64,
     since_ns: i64,
+    /// The start of its newest part, if the outage had ended and was continued. Otherwise `since_ns`.
+    last_part_since_ns: i64,
     ended_ns: Option<i64>,
 }
 
@@ -48,6 +50,10 @@ pub(super) enum LossKind {
 }
 
 impl Outage {
+    fn new(earliest_ns: i64, since_ns: i64, ended_ns: Option<i64>) -> Self {
+        Self { earliest_ns, since_ns, last_part_since_ns: since_ns, ended_ns }
+    }
+
     /// Returns the time since which a stream must have rows, or else count as silent at `now_ns`. Returns
     /// `None` once senders have had enough time to catch up.
     fn expected_since_ns(self, window_ns: i64, interval_ns: i64, now_ns: i64) -> Option<i64> {
@@ -78,10 +84,14 @@ impl GroupEvaluator {
     /// Records that this server has ingested no data since `since_ns`, and perhaps since `earliest_ns`. A
     /// recent outage is continued instead, because senders may not have caught up with it.
     pub(super) fn begin_outage(&mut self, earliest_ns: i64, since_ns: i64) {
-        let is_continued =
-            |earlier: &Outage| earlier.ended_ns.is_none_or(|ended_ns| since_ns - ended_ns < CATCH_UP_NS);
-        let new = Outage { earliest_ns, since_ns, ended_ns: None };
-        self.outage = Some(Outage { ended_ns: None, ..self.outage.filter(is_continued).unwrap_or(new) });
+        self.outage = Some(match self.outage {
+            Some(lasting @ Outage { ended_ns: None, .. }) => lasting,
+            Some(recent @ Outage { ended_ns: Some(ended_ns), .. }) if since_ns - ended_ns < CATCH_UP_NS => {
+                let last_part_since_ns = since_ns.max(recent.last_part_since_ns);
+                Outage { last_part_since_ns, ended_ns: None, ..recent }
+            }
+            _ => Outage::new(earliest_ns, since_ns, None),
+        });
     }
 
     /// Records as an outage the time since the previous evaluation in which this process may not have run.
@@ -109,8 +119,7 @@ impl GroupEvaluator {
         let stops = self.environment.stops.get();
         let everything = Feed::everything();
         let of_sources = stops.iter().map(|stop| {
-            let outage =
-                Outage { earliest_ns: stop.earliest_ns, since_ns: stop.since_ns, ended_ns: stop.ended_ns };
+            let outage = Outage::new(stop.earliest_ns, stop.since_ns, stop.ended_ns);
             (outage, &stop.source.feed, stop.to_string())
         });
         let own = self
@@ -175,7 +184,8 @@ async fn find_silence(
     let expected_ns = outage.expected_since_ns(window_ns, scope.window_ns, *data_ns).filter(|_| !is_over);
     let Some(expected_ns) = expected_ns else { return Ok(None) };
     let start_ns = outage.earliest_ns.saturating_sub(window_ns.min(BEFORE_NS_MAX));
-    let before = TimeRange::new(start_ns, outage.since_ns + 1);
+    // A stream may have begun between two parts of the outage.
+    let before = TimeRange::new(start_ns, outage.last_part_since_ns + 1);
     let expected = TimeRange::new(expected_ns, data_ns + 1);
     let (silent, has_rows) = engines.silent_streams(scope, tenant, source, before, expected).await?;
     let of_feed = silent.iter().filter(|stats| feed.includes(&stats.stream.labels));
