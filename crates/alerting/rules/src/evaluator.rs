@@ -373,6 +373,7 @@ impl GroupEvaluator {
             self.note_gap(gap_ns.unwrap_or_default());
             let pace = Pace { interval_ns, outage_tolerance_ns: self.environment.outage_tolerance_ns };
             self.rules.iter_mut().for_each(|state| state.alerts.pace = pace);
+            self.frozen_alert.pace = pace;
             Box::pin(self.follow_arrivals(previous_ns, due_ns)).await;
             self.evaluate(due_ns).await;
             self.make_up_missed(self.environment.clock.now_ns()).await;

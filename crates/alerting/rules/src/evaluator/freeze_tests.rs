@@ -318,6 +318,18 @@ async fn rules_wait_for_a_sender_that_began_between_two_close_outages() {
 }
 
 #[tokio::test]
+async fn the_time_in_which_the_server_sleeps_does_not_count_as_frozen() {
+    let (node, environment) = Node::new();
+    let group = &mut evaluator(&environment, "g", "{record: r, expr: up + 1}");
+    node.set(missing("*"));
+    node.run(&mut [group], 0, 15, None).await;
+    node.run(&mut [group], 1800, 2055, None).await;
+    assert_eq!(node.changes(), [""; 0]);
+    node.run(&mut [group], 2070, 2070, None).await;
+    assert_eq!(node.changes(), ["2070 RuleGroupFrozen firing"]);
+}
+
+#[tokio::test]
 async fn results_that_are_too_large_delay_no_alert_about_a_dead_sender() {
     let (node, environment) = Node::new();
     let group = &mut evaluator(&environment, "g", "{alert: Absent, expr: 'absent_over_time(up[40s])'}");
