@@ -15,7 +15,7 @@ const KNOWN_ISSUES: &[KnownIssue] = &[
     KnownIssue {
         name: "a restart on a full disk forgets an open incident",
         checks: &[MissedResolution],
-        applies: |case| !case.history.is_cluster() && case.has_ended_during_restart_on_full_disk(),
+        applies: |case| !case.history.is_cluster() && case.has_ended_unseen_after_restart_on_full_disk(),
     },
     KnownIssue {
         name: "a node that is cut off pages again for an incident that has ended",
@@ -47,8 +47,9 @@ struct Case<'a> {
 }
 
 impl Case<'_> {
-    /// Whether the incident whose resolution is missing has ended while the server restarted on a full disk.
-    fn has_ended_during_restart_on_full_disk(&self) -> bool {
+    /// Whether the server has restarted on a full disk, and the incident whose resolution is missing has ended before the new
+    /// process could store enough samples to see it.
+    fn has_ended_unseen_after_restart_on_full_disk(&self) -> bool {
         let history = self.history;
         let settings = &self.history.settings;
         let incidents = self.violation.replica.into_iter().flat_map(|replica| history.incidents_of(replica));
@@ -57,12 +58,16 @@ impl Case<'_> {
         };
         // The old process has not seen the end yet, and the new one has not seen the alert fire.
         let detection_s = SCRAPE_INTERVAL_S + settings.evaluation_interval_s;
-        history.faults_during(end.saturating_sub(detection_s + settings.for_s)..end + detection_s).any(
-            |fault| {
-                fault.is_restart()
-                    && history.faults_during(fault.time.start..fault.time.start).any(Fault::fills_disk)
-            },
-        )
+        let unseen = end.saturating_sub(detection_s + settings.for_s)..end + detection_s;
+        let restarts = history.faults_during(0..unseen.end).filter(|fault| fault.is_restart());
+        for restart in restarts {
+            let at_stop = history.faults_during(restart.time.start..restart.time.start);
+            let full_until = at_stop.filter(|fault| fault.fills_disk()).map(|fault| fault.time.end).max();
+            if full_until.is_some_and(|until| unseen.start < until.max(restart.time.end)) {
+                return true;
+            }
+        }
+        false
     }
 
     fn is_sender_cut_off(&self) -> bool {

@@ -6,6 +6,13 @@ use std::ops::Range;
 /// The alerts about rule groups and health wait for minutes, and a cluster recovers sooner than that after an outage of this length.
 const HARMLESS_OUTAGE_S: Second = MINUTE;
 
+/// Rules wait for silent senders for up to three minutes after each of several close restarts. So this many, however short, can
+/// keep them frozen for the five minutes of their alert.
+const FREEZING_RESTARTS: usize = 3;
+
+/// The time before an alert about frozen rules in which such restarts lie.
+const FREEZING_RESTARTS_S: Second = 8 * MINUTE;
+
 /// The alerts about health fire for this long after their problem was last found.
 const HEALTH_VALID_S: Second = 5 * MINUTE;
 
@@ -56,7 +63,11 @@ impl BuiltIn {
             return is_near;
         }
         let outage_s: Second = causes(0..now).map(|fault| fault.time.end.min(now) - fault.time.start).sum();
-        let is_serious = outage_s > HARMLESS_OUTAGE_S || causes(0..now).any(outlasts_itself);
+        let restarts = causes(now.saturating_sub(FREEZING_RESTARTS_S)..now).filter(|it| it.is_restart());
+        let keeps_restarting =
+            self == Self::RuleGroup && !history.is_cluster() && restarts.count() >= FREEZING_RESTARTS;
+        let is_serious =
+            outage_s > HARMLESS_OUTAGE_S || keeps_restarting || causes(0..now).any(outlasts_itself);
         is_near && is_serious || history.may_have_lost_data(now)
     }
 
