@@ -559,7 +559,8 @@ fn quantity(notation: usize, n: u32) -> String {
         3 => format!("{hundredths}ms"),
         4 => format!("{:?}", std::time::Duration::from_nanos(u64::from(n).pow(4))),
         5 => format!("{}m{hundredths}s", n % 3),
-        6 => format!("{hundredths}KiB"),
+        // A query cannot name a size of zero.
+        6 => format!("{}KiB", f64::from(n + 1) / 100.0),
         _ => format!("{}{}", n + 1, ["B", "kB", "MB"][n as usize % 3]),
     }
 }
