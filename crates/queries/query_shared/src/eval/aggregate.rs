@@ -194,20 +194,31 @@ pub fn nan_last(a: f64, b: f64, order: impl Fn(f64, f64) -> Ordering) -> Orderin
     a.is_nan().cmp(&b.is_nan()).then_with(|| order(a, b))
 }
 
-/// The top-k candidates at one step, each with the index of its series.
+/// Series with more points than this are sorted by their labels once, instead of being compared at every tie.
+const UNSORTED_POINTS_MAX: usize = 4;
+
+/// A value that competes for a place among the first `k`.
+#[derive(Clone, Copy)]
+struct Candidate<T> {
+    value: T,
+    /// Index of its series.
+    series: usize,
+}
+
+/// The top-k candidates at one step.
 struct Ranking<T> {
-    values: Vec<(T, usize)>,
-    /// The lowest-ranked value that survived the last truncation of `values`. A new value must rank before it to be added.
-    bound: Option<T>,
+    candidates: Vec<Candidate<T>>,
+    /// The lowest-ranked candidate that survived the last truncation. A new one must rank before it to be added.
+    bound: Option<Candidate<T>>,
 }
 
 impl<T: Copy> Ranking<T> {
-    /// Keeps the first `k` values. Of equal values, those that were added first stay.
-    fn cut(&mut self, k: usize, order: impl Fn(T, T) -> Ordering) {
-        if self.values.len() > k {
-            self.values.sort_by(|a, b| order(a.0, b.0));
-            self.values.truncate(k);
-            self.bound = self.values.last().map(|(value, _)| *value);
+    /// Keeps the first `k` candidates. Of equal ones, those that were added first stay.
+    fn cut(&mut self, k: usize, order: impl Fn(Candidate<T>, Candidate<T>) -> Ordering) {
+        if self.candidates.len() > k {
+            self.candidates.sort_by(|a, b| order(*a, *b));
+            self.candidates.truncate(k);
+            self.bound = self.candidates.last().copied();
         }
     }
 }
@@ -226,27 +237,37 @@ fn select_first<'s, V, T: Copy, I: Iterator<Item = (u32, T)>>(
     let mut kept = Vec::from_iter(series.iter().map(|_| Vec::new()));
     let mut rankings: Vec<Ranking<T>> = Vec::new();
     for (_, mut members) in groups(grouping, series) {
-        members.sort_by_key(|at| &series[*at].labels);
+        let is_sorted = members.iter().any(|at| values(&series[*at]).nth(UNSORTED_POINTS_MAX).is_some());
+        if is_sorted {
+            members.sort_by_key(|at| &series[*at].labels);
+        }
+        let rank = |a: Candidate<T>, b: Candidate<T>| match order(a.value, b.value) {
+            Ordering::Equal if !is_sorted => series[a.series].labels.cmp(&series[b.series].labels),
+            by_value => by_value,
+        };
         for at in members.into_iter().take_while(|_| !is_cancelled()) {
             values(&series[at]).for_each(|(step, value)| {
                 if rankings.len() <= step as usize {
-                    rankings.resize_with(step as usize + 1, || Ranking { values: Vec::new(), bound: None });
+                    rankings
+                        .resize_with(step as usize + 1, || Ranking { candidates: Vec::new(), bound: None });
                 }
                 let ranking = &mut rankings[step as usize];
-                if ranking.bound.is_none_or(|bound| order(value, bound).is_lt()) {
-                    ranking.values.push((value, at));
+                let candidate = Candidate { value, series: at };
+                if ranking.bound.is_none_or(|bound| rank(candidate, bound).is_lt()) {
+                    ranking.candidates.push(candidate);
                     // Sorting only once `2 * k` candidates have accumulated spreads its cost over many
                     // values.
-                    if ranking.values.len() / 2 >= k(step) {
-                        ranking.cut(k(step), &order);
+                    if ranking.candidates.len() / 2 >= k(step) {
+                        ranking.cut(k(step), rank);
                     }
                 }
             });
         }
-        for (step, ranking) in (0..).zip(&mut rankings).filter(|(_, ranking)| !ranking.values.is_empty()) {
-            ranking.cut(k(step), &order);
+        for (step, ranking) in (0..).zip(&mut rankings).filter(|(_, ranking)| !ranking.candidates.is_empty())
+        {
+            ranking.cut(k(step), rank);
             ranking.bound = None;
-            ranking.values.drain(..).for_each(|(value, at)| keep(&mut kept[at], step, value));
+            ranking.candidates.drain(..).for_each(|one| keep(&mut kept[one.series], step, one.value));
         }
     }
     let selected = series.iter().zip(kept).filter(|(_, points)| !points.is_empty());

@@ -75,6 +75,27 @@ fn nan_is_last_for_topk_bottomk_and_sort() {
 
 proptest::proptest! {
     #[test]
+    fn topk_keeps_the_first_series_by_value_and_then_by_labels(
+        values in proptest::collection::vec(0..4u8, 1..40),
+        step_count in 1..2 * UNSORTED_POINTS_MAX as u32,
+        k in 1..6usize,
+    ) {
+        let constant = |(at, value): (usize, &u8)| {
+            let points = Vec::from_iter((0..step_count).map(|step| (step, f64::from(*value))));
+            one(&[("name", &(at * 17 % 41).to_string())], &points)
+        };
+        let mut series = Vec::from_iter(values.iter().enumerate().map(constant));
+        let mut top = aggregate_points(VectorOp::Topk, k, None, series.clone());
+        let by_rank = |a: &StepSeries, b: &StepSeries| {
+            b.points[0].1.total_cmp(&a.points[0].1).then(a.labels.cmp(&b.labels))
+        };
+        top.sort_by(by_rank);
+        series.sort_by(by_rank);
+        series.truncate(k);
+        assert_eq!(top, series);
+    }
+
+    #[test]
     fn a_step_tree_sums_as_a_loop_over_steps_does(
         groups in proptest::collection::vec(proptest::collection::vec((0..11u32, 1..12u32, 1..100u32), 0..40), 2),
     ) {
