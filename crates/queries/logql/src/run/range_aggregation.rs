@@ -19,7 +19,7 @@ use crate::plan::Leaf;
 use crate::plan::pushdown::Pushdown;
 use crate::reserved_labels::ERROR_LABEL;
 use base::{ByteBudget, Error, Lease, Result};
-use logql_syntax::ast::{Grouping, RangeAggregation, RangeOp, Unwrap};
+use logql_syntax::ast::{Grouping, RangeOp, Unwrap};
 use model::{Labels, LabelsBuilder, MatchOp, Matcher, Reduction, Selection, TimeRange};
 use parking_lot::Mutex;
 use partial_series::PartialSeries;
@@ -81,7 +81,6 @@ pub(super) async fn evaluate(
             windows,
             accumulator_kind: function.accumulator_kind(),
             depends_on_order: function.depends_on_order(),
-            row_weight: RowWeight::for_aggregation(range).unwrap_or(RowWeight::Multiply),
             limit,
             cost: context.cost.clone(),
             budget: context.budget.clone(),
@@ -123,7 +122,7 @@ pub(super) fn selections(
     (matchers, pushdown): (&[Matcher], &Pushdown),
     range: TimeRange,
 ) -> Vec<Selection> {
-    if WindowFunction::new(leaf.range.op, None, 0).depends_on_order() {
+    if depends_on_order(leaf) {
         context.ordered_selections(matchers, pushdown, range)
     } else {
         context.selections(matchers, pushdown, range)
@@ -133,44 +132,12 @@ pub(super) fn selections(
 /// Reduction of rows that is enough for `leaf`; `None` if it needs whole rows. Where the order of rows does
 /// not matter, rows of one window may be merged.
 pub(super) fn reduction(leaf: &Leaf, pipeline: &Pipeline, windows: &Windows) -> Option<Reduction> {
-    let grid = RowWeight::for_aggregation(&leaf.range).map(|_| windows.grid());
+    let grid = (!depends_on_order(leaf)).then(|| windows.grid());
     Some(Reduction { grid, ..pipeline.reduction()?.clone() })
 }
 
-/// Meaning of the count of a merged row, which stands for several rows of equal value.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum RowWeight {
-    /// The row counts as one row with the sum of the values.
-    Multiply,
-    /// The row counts as `count` separate rows.
-    Repeat,
-    /// The row counts as one row, since equal values do not change the result.
-    Ignore,
-}
-
-impl RowWeight {
-    /// `None` if rows must not be merged: their order matters, or sums of fractions would depend on it.
-    fn for_aggregation(range: &RangeAggregation) -> Option<Self> {
-        match range.op {
-            RangeOp::CountOverTime | RangeOp::Rate | RangeOp::AbsentOverTime => {
-                range.unwrap.is_none().then_some(Self::Multiply)
-            }
-            RangeOp::QuantileOverTime => Some(Self::Repeat),
-            RangeOp::MinOverTime | RangeOp::MaxOverTime | RangeOp::CountDistinctOverTime => {
-                Some(Self::Ignore)
-            }
-            _ => None,
-        }
-    }
-
-    /// Value and count of a merged row for the aggregation.
-    fn apply(self, value: f64, count: u32) -> (f64, u32) {
-        match self {
-            Self::Multiply => (value * f64::from(count), 1),
-            Self::Repeat => (value, count),
-            Self::Ignore => (value, 1),
-        }
-    }
+fn depends_on_order(leaf: &Leaf) -> bool {
+    WindowFunction::new(leaf.range.op, None, 0).depends_on_order()
 }
 
 /// Compiles the stages of `leaf`.
@@ -227,7 +194,6 @@ struct RangeAggregator {
     windows: Windows,
     accumulator_kind: AccumulatorKind,
     depends_on_order: bool,
-    row_weight: RowWeight,
     limit: SeriesLimit,
     cost: Arc<QueryCost>,
     budget: ByteBudget,

@@ -14,10 +14,10 @@ use std::path::Path;
 use std::sync::Arc;
 use store::{SharedResources, Store};
 
-const START_NS: i64 = 480_000 * HOUR_NS;
+pub const START_NS: i64 = 480_000 * HOUR_NS;
 /// Each hour has a block.
 const HOURS: i64 = 24;
-const END_NS: i64 = START_NS + HOURS * HOUR_NS;
+pub const END_NS: i64 = START_NS + HOURS * HOUR_NS;
 /// The lines of an app in an hour fill more than half a page, so each app has a page of its own.
 const APPS: [&str; 3] = ["cart", "mail", "shop"];
 const LINES: i64 = 130;
@@ -33,7 +33,7 @@ const BUDGETS: &str = include_str!("bucket_costs.txt");
 const TOLERANCE_PERCENT: u64 = 10;
 const MARGINS: [u64; 3] = [1, 2, 20];
 
-fn config(folder: &Path) -> Config {
+pub fn config(folder: &Path) -> Config {
     let mut config = Config::for_tests();
     config.common.path_prefix = folder.display().to_string();
     config.compactor.compaction_interval = Period(0);
@@ -41,7 +41,7 @@ fn config(folder: &Path) -> Config {
     config
 }
 
-async fn open(config: Config, bucket: Bucket) -> Arc<Store> {
+pub async fn open(config: Config, bucket: Bucket) -> Arc<Store> {
     let limits = Limits { per_stream_rate_limit_burst: ByteSize(1 << 40), ..Limits::default() }.fixed();
     let config = Arc::new(config);
     let clock = Clock::manual(END_NS);

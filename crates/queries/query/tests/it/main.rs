@@ -5,6 +5,7 @@
 
 mod bounds;
 mod bucket_costs;
+mod cliffs;
 mod conformance;
 mod fields;
 mod joins;

@@ -62,7 +62,7 @@ impl AccumulatorKind {
 
 impl Accumulator {
     /// Adds a sample to `pane`. This is fast if panes arrive in ascending or nearly ascending order. Partial
-    /// aggregates ignore the `count` of the sample, so callers multiply the value by it where that matters.
+    /// aggregates ignore the `count` of the sample, unlike in [`Accumulator::update_weighted`].
     #[inline]
     pub fn update(&mut self, kind: AccumulatorKind, pane: u64, sample: WeightedSample) {
         match (self, kind) {
@@ -88,6 +88,9 @@ impl Accumulator {
             }
             (Self::Aggregates(panes), AccumulatorKind::Aggregates(AggregateKind::Mean)) => {
                 update_pane(panes, pane, PartialAggregate::Mean { sum, count: weight });
+            }
+            (Self::Aggregates(panes), AccumulatorKind::Aggregates(AggregateKind::Moments)) => {
+                update_pane(panes, pane, PartialAggregate::moments_of_equal(sample.value, weight));
             }
             (accumulator, _) => accumulator.update(kind, pane, sample),
         }

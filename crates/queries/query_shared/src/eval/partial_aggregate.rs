@@ -62,10 +62,7 @@ impl AggregateKind {
         match self {
             Self::Sum => PartialAggregate::Sum(value),
             Self::Mean => PartialAggregate::Mean { sum: value, count: 1.0 },
-            // `value * 0.0` is 0 for a finite value and NaN for an infinite one, whose variance must be NaN.
-            Self::Moments => {
-                PartialAggregate::Moments { count: 1.0, mean: value, squares: (value * 0.0).abs() }
-            }
+            Self::Moments => PartialAggregate::moments_of_equal(value, 1.0),
             Self::Max => PartialAggregate::Max(value),
             Self::Min => PartialAggregate::Min(value),
             Self::First => PartialAggregate::First(place, value),
@@ -87,6 +84,13 @@ pub fn min_ignoring_nan(a: f64, b: f64) -> f64 {
 }
 
 impl PartialAggregate {
+    /// Creates the moments of `count` rows that all have `value`.
+    #[inline]
+    pub fn moments_of_equal(value: f64, count: f64) -> Self {
+        // `value * 0.0` is 0 for a finite value and NaN for an infinite one, whose variance must be NaN.
+        Self::Moments { count, mean: value, squares: (value * 0.0).abs() }
+    }
+
     /// Adds the rows of `other`, which must be of the same kind.
     #[inline(always)]
     pub fn merge(&mut self, other: &Self) {

@@ -49,7 +49,7 @@ const ROWS_PER_REPETITION: usize = 4;
 const ROWS_PER_NUMBER_TEMPLATE: usize = 4;
 
 /// A line that keeps all its fields grows by at most this many bytes, which tell the parsers its format.
-const ADDED_BYTES_MAX: usize = 3;
+const ADDED_BYTES_MAX: usize = any_format::EMPTY_PAIR.len();
 
 /// The deduplicated lines of a projection. Each line has at least the projected fields.
 #[derive(Clone, Debug)]

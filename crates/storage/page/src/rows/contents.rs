@@ -238,31 +238,24 @@ impl ContentDictionary {
     }
 
     /// Whether rows may share contents.
-    pub fn is_shared(&self) -> bool {
+    fn is_shared(&self) -> bool {
         !self.ids.is_all_different()
     }
 
-    /// Returns the reduced rows of the run that occupies `rows` of the page. `ts_ns` has the times of all rows of the page. It is not
-    /// needed if `cell_ns` gives one time that may replace all times of the run.
-    pub fn reduce_run(&mut self, rows: &Range<usize>, ts_ns: &[i64], cell_ns: Option<i64>) -> ReducedRows {
+    /// Returns the reduced rows of the run that occupies `rows` of the page. `ts_ns` has the times of all rows of the page.
+    pub fn reduce_run(&mut self, rows: &Range<usize>, ts_ns: &[i64]) -> ReducedRows {
         let range = self.rows.within(rows);
         if range.is_empty() {
             return ReducedRows::default();
         }
         if self.is_shared()
-            && let Some(cell_ns) = cell_ns.or_else(|| self.cell_ns(&range, ts_ns))
+            && let Some(cell_ns) = self.cell_ns(&range, ts_ns)
         {
             return self.count_runs(std::iter::once(rows), cell_ns);
         }
-        let run_ts_ns = match cell_ns {
-            Some(cell_ns) => vec![cell_ns; range.len()],
-            None => self.rows.select(ts_ns, &range),
-        };
+        let run_ts_ns = self.rows.select(ts_ns, &range);
         if !self.is_shared() {
-            // A row may have a substitute timestamp only if it has a count.
-            let counts = cell_ns.map(|_| vec![1; range.len()]);
-            let rows = reduced_rows(run_ts_ns, self.bodies.slice(&range), self.metadata.slice(&range));
-            return ReducedRows { counts, ..rows };
+            return reduced_rows(run_ts_ns, self.bodies.slice(&range), self.metadata.slice(&range));
         }
         if matches!(self.bodies, ContentBodies::Numbers(_)) && self.metadata.ends.is_empty() {
             // A number takes hardly more memory than a reference to it, so numbers are copied instead of shared.
@@ -319,7 +312,8 @@ impl ContentDictionary {
         let counts = ids.iter().filter_map(&mut take_count).collect();
         // Each content occurs once here, but other pages may have the same texts. Setting `contents` tells the consumer to memoize its
         // results for these texts.
-        let contents = self.bodies.has_texts().then(|| (0..ids.len() as u32).collect());
+        let may_recur = self.is_shared() && self.bodies.has_texts();
+        let contents = may_recur.then(|| (0..ids.len() as u32).collect());
         ReducedRows { contents, counts: Some(counts), ..self.select(vec![ts_ns; ids.len()], &ids) }
     }
 

@@ -125,10 +125,8 @@ impl PageScan {
     /// the runs that span several cells.
     fn reduced_runs(&mut self, mut contents: ContentDictionary) -> Vec<(u32, RunRows)> {
         let mut candidates = std::mem::take(&mut self.candidates);
-        let is_shared = contents.is_shared();
-        let merge_key = |run: &CandidateRun| {
-            run.merge_group.filter(|_| is_shared).map(|group| (group, run.cell.map(|cell| cell.end_ns)))
-        };
+        let merge_key =
+            |run: &CandidateRun| run.merge_group.map(|group| (group, run.cell.map(|cell| cell.end_ns)));
         candidates.sort_by_key(merge_key);
         let mut runs = Vec::new();
         let mut add = |run: &CandidateRun, rows: ReducedRows| {
@@ -140,14 +138,12 @@ impl PageScan {
             let Some(first) = group.first() else { continue };
             let ranges = group.iter().map(|run| &run.rows);
             let merged = match first.cell {
-                Some(cell) => is_shared.then(|| contents.count_runs(ranges, cell.ts_ns)),
+                Some(cell) => Some(contents.count_runs(ranges, cell.ts_ns)),
                 None => contents.count_cells(ranges, &self.ts_ns),
             };
             match merged {
                 Some(rows) => add(first, rows),
-                None => group.iter().for_each(|run| {
-                    add(run, contents.reduce_run(&run.rows, &self.ts_ns, run.cell.map(|cell| cell.ts_ns)));
-                }),
+                None => group.iter().for_each(|run| add(run, contents.reduce_run(&run.rows, &self.ts_ns))),
             }
         }
         runs.sort_unstable_by_key(|(position, _)| *position);

@@ -229,8 +229,7 @@ impl PartialSeries {
         if accumulator.is_empty() {
             self.filled.push(series);
         }
-        let (value, count) = aggregator.row_weight.apply(row.value, row.count);
-        accumulator.update(aggregator.accumulator_kind, pane, WeightedSample { value, count, ..row });
+        accumulator.update_weighted(aggregator.accumulator_kind, pane, row, row.count.into());
     }
 
     /// Returns the series index for each template in `rows`. An entry is `None` if its template is unused or yields no samples. Returns

@@ -8,7 +8,7 @@ use super::{json, logfmt};
 use model::FieldProjection;
 
 /// A pair without a value, which keeps a shortened line logfmt whatever follows.
-const EMPTY_PAIR: &[u8] = b"_= ";
+pub const EMPTY_PAIR: &[u8] = b"_= ";
 
 /// Segments of `template` with the projected `fields`. `None` if its lines are needed whole, as they are if they may lack a projected
 /// field that is among `computed`.
