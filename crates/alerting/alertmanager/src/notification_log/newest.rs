@@ -152,6 +152,11 @@ impl Entry {
         }
     }
 
+    /// Adds the firing alerts of the entry `last`, which this unanswered one replaces. The receiver may not have heard of their ends.
+    fn keep_firing_of(&mut self, last: &Self) {
+        self.firing = BTreeSet::from_iter([&self.firing[..], &last.firing].concat()).into_iter().collect();
+    }
+
     fn take_open_alerts(&mut self, now_ns: i64) -> Option<Vec<OpenAlert>> {
         let (key, known) = *self.restored.take()?;
         let receiver = self.delegation.as_ref().map_or(&key.receiver, |delegation| &delegation.via);
@@ -540,8 +545,7 @@ impl NotificationLog {
             entry.sent_ns -= 2 * TURN_NS;
             if let Some(last) = self.entries.get(&key) {
                 entry.sent_ns = entry.sent_ns.max(last.sent_ns + 1);
-                entry.firing =
-                    BTreeSet::from_iter([&entry.firing[..], &last.firing].concat()).into_iter().collect();
+                entry.keep_firing_of(last);
             }
         } else {
             // Keep the times from going backwards, because the clock of the previous sender may be ahead.
@@ -566,6 +570,12 @@ impl NotificationLog {
             (entry.firing, entry.since_ns) =
                 (timers.keys().copied().collect(), timers.into_values().collect());
             return self.put(ringing_key(group_hash, receiver, *ordinal), entry);
+        }
+        if let Some(last) = self.entries.get(&key).filter(|_| entry.is_unanswered) {
+            let earlier = last.restored.iter().flat_map(|restored| &restored.1);
+            let listed = BTreeSet::from_iter(notification.alerts.iter().map(|alert| alert.labels.clone()));
+            notification.alerts.extend(earlier.filter(|alert| !listed.contains(&alert.labels)).cloned());
+            entry.keep_firing_of(last);
         }
         // Derive timers from regular notifications too. Earlier releases store no timers, and stored timers
         // can be older than the part of the log that is read.

@@ -71,6 +71,29 @@ fn holders_agree_on_the_message_that_was_delivered_last() {
 }
 
 #[tokio::test]
+async fn an_unanswered_message_keeps_the_earlier_alerts_open_after_a_restart() {
+    let [lasting, ended] = ["1", "2"].map(|pod| Labels::from_pairs([("alertname", "A"), ("pod", pod)]));
+    let [lasting_id, ended_id] =
+        [&lasting, &ended].map(|labels| format!("{:016x}", crate::alert::fingerprint(labels)));
+    let delivered = Notification {
+        alerts: [&lasting, &ended].map(KnownAlert::with_labels).into(),
+        ..notification(&[&lasting_id, &ended_id], &[])
+    };
+    let unanswered = Notification {
+        status: UNANSWERED.to_owned(),
+        alerts: vec![KnownAlert::with_labels(&lasting)],
+        ..notification(&[], &[&lasting_id])
+    };
+    let store = MemoryStore::new();
+    write(&store, &Tenant::single(), S, &delivered).await.unwrap();
+    write(&store, &Tenant::single(), 2 * S, &unanswered).await.unwrap();
+    let (mut log, _) = read(&store, &Tenant::single(), 3 * S, charge()).await.unwrap();
+    assert!(log.awaits_end(&notification(&[&lasting_id], &[&ended_id])));
+    let open = Vec::from_iter(log.take_open_alerts(3 * S).into_iter().map(|open| open.alert.labels));
+    assert_eq!(open, [lasting, ended]);
+}
+
+#[tokio::test]
 async fn states_from_before_a_rollback_are_dropped() {
     let group = GroupState::new(alert_state::Header { key: "g".to_owned(), ..Default::default() });
     // Entries of earlier releases name no incident.
