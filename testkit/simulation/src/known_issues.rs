@@ -1,7 +1,7 @@
 //! The bugs on `docs/reference/known-issues.md` that histories meet. A row excuses only its checks, and only under its circumstances.
 
 use crate::configuration::SCRAPE_INTERVAL_S;
-use crate::history::{Fault, FaultKind, History, Host, Link, LinkFault, NodeFault, Stop};
+use crate::history::{FaultKind, History, Host, Link, LinkFault, NodeFault, Stop};
 use crate::world::Check::{self, *};
 use crate::world::Violation;
 

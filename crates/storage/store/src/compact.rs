@@ -19,8 +19,9 @@ use crate::block_cache::RoundTrips;
 use crate::catalogue::{Change, Tombstone};
 use crate::engine::Engine;
 use crate::sync_points::SyncPoint;
+use crate::warnings::may_pass;
 use base::unit::DAY_NS;
-use base::{Error, ErrorKind, Result};
+use base::{Error, Result};
 pub use block_cursor::BlockCursor;
 use bytes::Bytes;
 use hashbrown::HashSet;
@@ -75,7 +76,7 @@ impl Engine {
     /// can be dropped at any point.
     ///
     /// # Errors
-    /// [`ErrorKind::Unavailable`]. Finished compactions stay. Blocks that cannot be read are logged and left
+    /// [`base::ErrorKind::Unavailable`]. Finished compactions stay. Blocks that cannot be read are logged and left
     /// as they are.
     pub fn compact(&self, mode: CompactionMode) -> BoxFuture<'_, Result<CompactionStats>> {
         Box::pin(async move {
@@ -217,7 +218,7 @@ impl Engine {
         let merged = async { self.write_merged(self.open_inputs(inputs).await?, mode).await };
         let written = match merged.await {
             Ok(written) => written,
-            Err(MergeError::Other(error)) if error.kind() == ErrorKind::Unavailable => return Err(error),
+            Err(MergeError::Other(error)) if may_pass(&error) => return Err(error),
             Err(error) => {
                 let (at, error) = match error {
                     MergeError::Input(at, error) => (at, error),
@@ -262,7 +263,7 @@ impl Engine {
     /// list all inputs.
     ///
     /// # Errors
-    /// [`ErrorKind::Unavailable`], in which case the blocks may or may not be replaced.
+    /// [`base::ErrorKind::Unavailable`], in which case the blocks may or may not be replaced.
     pub fn replace<'a>(
         &'a self,
         inputs: &'a [Arc<BlockMeta>],
@@ -317,7 +318,7 @@ impl Engine {
     /// Replaces one block by its rewritten form. Returns false only if the block is no longer listed.
     ///
     /// # Errors
-    /// [`ErrorKind::Unavailable`], also if another job has discarded an equal output since it was put. The caller must then try
+    /// [`base::ErrorKind::Unavailable`], also if another job has discarded an equal output since it was put. The caller must then try
     /// again, and must not take the block for finished.
     pub(crate) async fn replace_one(&self, input: &Arc<BlockMeta>, outputs: Vec<BlockMeta>) -> Result<bool> {
         let is_replaced = self.replace(std::slice::from_ref(input), outputs).await?;
@@ -491,11 +492,7 @@ impl Engine {
     }
 }
 
-/// Blames `error` on the input `number`, unless it is an outage or a cancellation. In those cases the input
-/// can be compacted later.
+/// Blames `error` on the input `number`, unless the input can be compacted later.
 fn input_error(number: usize, error: Error) -> MergeError {
-    match error.kind() {
-        ErrorKind::Unavailable | ErrorKind::Cancelled => MergeError::Other(error),
-        _ => MergeError::Input(number, error),
-    }
+    if may_pass(&error) { MergeError::Other(error) } else { MergeError::Input(number, error) }
 }

@@ -151,9 +151,7 @@ impl Engine {
                     }
                     match self.aggregate_day((tenant, day), &conditions, now_ns, mode, plan_bytes).await {
                         Ok(count) => replaced += count,
-                        Err(error)
-                            if matches!(error.kind(), ErrorKind::Unavailable | ErrorKind::Cancelled) =>
-                        {
+                        Err(error) if crate::warnings::may_pass(&error) => {
                             let read = self.blocks_to_aggregate(tenant, day.search_range()).await;
                             if self.refused_block(&error, &read.unwrap_or(blocks)).await.is_some() {
                                 continue;

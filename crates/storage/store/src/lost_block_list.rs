@@ -71,7 +71,8 @@ impl LostBlockList {
 }
 
 impl Findings {
-    fn suspect(&mut self, meta: &Arc<BlockMeta>) {
+    /// Lets the next check look at the block.
+    pub fn suspect(&mut self, meta: &Arc<BlockMeta>) {
         if !self.lost.contains_key(&meta.name) {
             self.suspects.insert(meta.name.clone(), meta.clone());
         }

@@ -19,6 +19,18 @@ static FAILING_WORK: Warning = Warning {
 /// The warnings that a restarted process can detect again only in its first round of compaction.
 pub static MAINTENANCE_WARNINGS: [&Warning; 2] = [&STUCK_BLOCK, &FAILING_WORK];
 
+/// Whether work that has failed with `error` can succeed later without a restart.
+pub fn may_pass(error: &Error) -> bool {
+    matches!(error.kind(), ErrorKind::Unavailable | ErrorKind::Cancelled) || is_of_missing_object(error)
+}
+
+/// Whether the bucket has not returned an object. It may return it later, or somebody may restore it.
+fn is_of_missing_object(error: &Error) -> bool {
+    let first: &(dyn std::error::Error + 'static) = error;
+    let causes = std::iter::successors(Some(first), |cause| cause.source());
+    causes.filter_map(|cause| cause.downcast_ref::<Error>()).any(|cause| cause.kind() == ErrorKind::Missing)
+}
+
 impl Engine {
     /// Notes that some work on a block has failed, and is not tried again by this process.
     pub fn give_up_on_block(&self) {
@@ -33,11 +45,7 @@ impl Engine {
     /// The cause of `error` if it may be temporary, so that the next round tries again.
     pub fn give_up_unless_passing(&self, work: &str, meta: &BlockMeta, error: MergeError) -> Result<()> {
         match error {
-            MergeError::Other(error)
-                if matches!(error.kind(), ErrorKind::Unavailable | ErrorKind::Cancelled) =>
-            {
-                Err(error)
-            }
+            MergeError::Other(error) if may_pass(&error) => Err(error),
             MergeError::Input(_, error) | MergeError::Other(error) => {
                 tracing::error!(tenant = %meta.tenant, block = meta.name, %error, "cannot {work}; it stays as it is until the next start");
                 self.give_up_on_block();
@@ -47,15 +55,20 @@ impl Engine {
     }
 
     /// Returns the block among `blocks` that caused `error` because the bucket, although it works, refuses to
-    /// read it, as it does for an archived object. Work on other blocks can then continue, and the next round
+    /// read it, as it does for an archived or a missing object. Work on other blocks can then continue, and the next round
     /// retries this block.
     pub async fn refused_block<'b>(
         &self,
         error: &Error,
         blocks: &'b [Arc<BlockMeta>],
     ) -> Option<&'b BlockMeta> {
-        for meta in blocks.iter().filter(|_| error.kind() == ErrorKind::Unavailable) {
-            if self.bucket.refuses_to_read(&meta.name).await {
+        for meta in blocks {
+            let is_lost = is_of_missing_object(error) && matches!(self.is_lost(meta).await, Ok(true));
+            if is_lost {
+                self.lost_blocks.findings.lock().suspect(meta);
+            }
+            let may_be_refused = error.kind() == ErrorKind::Unavailable;
+            if is_lost || may_be_refused && self.bucket.refuses_to_read(&meta.name).await {
                 tracing::error!(tenant = %meta.tenant, block = meta.name, %error, "cannot read a block; going on with the others");
                 self.metrics.compaction_failures.inc();
                 return Some(meta);

@@ -67,6 +67,23 @@ async fn a_block_that_the_bucket_refuses_to_read_delays_no_other() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_missing_block_is_compacted_when_it_returns() {
+    let setup = TestSetup::new();
+    kill(with_blocks(&setup, 6).await).await;
+    let store = setup.open().await;
+    let first = store.engine.catalogue.state().blocks(&Tenant::single(), model::TimeRange::ALL)[0].clone();
+    let bytes = setup.bucket.get(&first.name).await.unwrap();
+    setup.bucket.delete(&first.name).await.unwrap();
+    store.engine.compact(CompactionMode::Forced).await.unwrap();
+    store.engine.check_lost_blocks().await.unwrap();
+    assert_eq!((blocks(&store), store.engine.lost_blocks.findings.lock().lost.len()), (2, 1));
+
+    setup.bucket.put(&first.name, bytes).await.unwrap();
+    store.engine.compact(CompactionMode::Forced).await.unwrap();
+    assert_eq!((blocks(&store), texts(&store).await.len()), (1, 6));
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn merged_rows_with_equal_time_keep_their_order() {
     let setup = TestSetup::new();
     let store = setup.open().await;
