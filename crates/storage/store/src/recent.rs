@@ -98,7 +98,10 @@ impl Engine {
         self.check_ready()?;
         let heads = self.recent_heads(&query.tenant, &source).await?;
         let logs = self.logs();
-        let now_ns = self.clock.now_ns();
+        // The peer measures the time since its last question on its own clock. If this node's clock has jumped ahead meanwhile, the
+        // late rows from before the jump would seem too old.
+        let is_confirmed = self.clock.has_confirmed_time();
+        let now_ns = if is_confirmed { self.clock.confirmed_ns() } else { self.clock.now_ns() };
         let read = move || heads.iter().flat_map(|head| head.answer(&query, now_ns)).collect();
         Ok(RecentStreams { logs, streams: self.pool.run(read).await? })
     }

@@ -9,7 +9,8 @@ use super::{
 use fastrand::Rng;
 
 /// The seeds of `--ci`. The tests of this module say what they must cover.
-pub const CI_SEEDS: &[u64] = &[18771, 3330, 213638, 132813, 20, 28, 1687, 20367, 10791, 24, 15, 1, 990067];
+pub const CI_SEEDS: &[u64] =
+    &[18771, 3330, 213638, 132813, 20, 28, 1687, 20367, 10791, 24, 15, 1, 990067, 992001];
 
 /// The faults of members have random numbers of their own, which leave the other draws of a seed as they are.
 const MEMBERS_SALT: u64 = 0x9a45_cd88_8d59_f0d6;
