@@ -14,6 +14,7 @@ mod write;
 use crate::block::BlockMeta;
 use crate::compact::CompactionMode;
 use crate::engine::Engine;
+use crate::passing_errors::may_pass;
 use aggregation::{Day, Rules, Skip};
 use base::{Error, ErrorKind, Result};
 use model::pinned::PinnedRows;
@@ -151,7 +152,7 @@ impl Engine {
                     }
                     match self.aggregate_day((tenant, day), &conditions, now_ns, mode, plan_bytes).await {
                         Ok(count) => replaced += count,
-                        Err(error) if crate::warnings::may_pass(&error) => {
+                        Err(error) if may_pass(&error) => {
                             let read = self.blocks_to_aggregate(tenant, day.search_range()).await;
                             if self.refused_block(&error, &read.unwrap_or(blocks)).await.is_some() {
                                 continue;

@@ -86,6 +86,7 @@ mod metrics;
 mod on_drop;
 mod outage;
 mod pace_limit;
+mod passing_errors;
 mod recent;
 mod record_ranges;
 mod replay;

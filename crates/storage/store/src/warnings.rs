@@ -3,6 +3,7 @@
 use crate::block::BlockMeta;
 use crate::compact::MergeError;
 use crate::engine::Engine;
+use crate::passing_errors::{is_of_missing_object, may_pass};
 use base::{Error, ErrorKind, Result, Warning};
 use std::sync::Arc;
 
@@ -18,18 +19,6 @@ static FAILING_WORK: Warning = Warning {
 
 /// The warnings that a restarted process can detect again only in its first round of compaction.
 pub static MAINTENANCE_WARNINGS: [&Warning; 2] = [&STUCK_BLOCK, &FAILING_WORK];
-
-/// Whether work that has failed with `error` can succeed later without a restart.
-pub fn may_pass(error: &Error) -> bool {
-    matches!(error.kind(), ErrorKind::Unavailable | ErrorKind::Cancelled) || is_of_missing_object(error)
-}
-
-/// Whether the bucket has not returned an object. It may return it later, or somebody may restore it.
-fn is_of_missing_object(error: &Error) -> bool {
-    let first: &(dyn std::error::Error + 'static) = error;
-    let causes = std::iter::successors(Some(first), |cause| cause.source());
-    causes.filter_map(|cause| cause.downcast_ref::<Error>()).any(|cause| cause.kind() == ErrorKind::Missing)
-}
 
 impl Engine {
     /// Notes that some work on a block has failed, and is not tried again by this process.

@@ -35,6 +35,11 @@ pub(super) async fn damage(setup: &TestSetup, name: &str, position: u64) {
     setup.bucket.put(name, Bytes::from(bytes)).await.unwrap();
 }
 
+pub(super) async fn overwrite_with_zeros(setup: &TestSetup, meta: &crate::block::BlockMeta) {
+    setup.bucket.delete(&meta.name).await.unwrap();
+    setup.bucket.put(&meta.name, vec![0; meta.size_bytes as usize].into()).await.unwrap();
+}
+
 /// Number of rows, and the warnings of the query.
 async fn query(store: &Store) -> (usize, Vec<String>) {
     let partial = model::PartialResponse::default();

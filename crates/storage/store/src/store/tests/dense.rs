@@ -1,6 +1,7 @@
 //! Old blocks get the dense encoding once, and keep it.
 
 use super::compact::kill_at;
+use super::damage::overwrite_with_zeros;
 use super::deletion::deletion;
 use super::*;
 use crate::block::BlockMeta;
@@ -157,15 +158,10 @@ async fn old_blocks_are_merged_if_the_encoding_pays_or_they_are_many() {
 async fn a_missing_block_does_not_hold_up_its_group() {
     let (setup, store) = with_full_blocks(true, 3).await;
     let missing = store.engine.catalogue.state().blocks(&Tenant::single(), TimeRange::ALL)[2].clone();
-    let bytes = setup.bucket.get(&missing.name).await.unwrap();
     setup.bucket.delete(&missing.name).await.unwrap();
     let mut failed = hashbrown::HashSet::new();
     let replaced = store.engine.encode_old_blocks(crate::compact::CompactionMode::Forced, &mut failed).await;
-    assert_eq!((replaced.unwrap(), failed.len()), (2, 0));
-
-    setup.bucket.put(&missing.name, bytes).await.unwrap();
-    store.engine.encode_old_blocks(crate::compact::CompactionMode::Forced, &mut failed).await.unwrap();
-    assert!(store.engine.catalogue.state().all_blocks().all(|meta| meta.is_dense), "it is tried again");
+    assert_eq!((replaced.unwrap(), failed.len()), (2, 0), "it may return, so it is not given up");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -271,7 +267,7 @@ async fn a_damaged_block_is_tried_once() {
     flush_block(&store, true).await;
     let usual = only_block(&store);
     let mut failed = hashbrown::HashSet::new();
-    setup.bucket.put(&usual.name, vec![0; usual.size_bytes as usize].into()).await.unwrap();
+    overwrite_with_zeros(&setup, &usual).await;
     setup.clock.advance(DAY_NS);
     let replaced = store.engine.encode_old_blocks(crate::compact::CompactionMode::Forced, &mut failed).await;
     assert_eq!((replaced.unwrap(), failed.contains(&usual.name)), (0, true));

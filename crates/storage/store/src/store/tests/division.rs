@@ -1,5 +1,6 @@
 //! Several compactors over one bucket, with a catalogue that is stored in parts.
 
+use super::damage::overwrite_with_zeros;
 use super::deletion::deletion_in;
 use super::*;
 use crate::CompactionMode::Background;
@@ -363,7 +364,7 @@ async fn the_backlog_has_delete_requests_and_blocks_that_cannot_be_compacted() {
         push(&store, app, &[(NOW_NS, app)]).await;
         store.flush(None).await.unwrap();
     }
-    setup.bucket.delete(&store.engine.own_blocks(Background.scope()).await.unwrap()[0].name).await.unwrap();
+    overwrite_with_zeros(&setup, &store.engine.own_blocks(Background.scope()).await.unwrap()[0]).await;
     store.set_due_deletions(Box::new(|| 2));
     for _ in 0..2 {
         store.compact_now().await.unwrap();
